@@ -20,7 +20,7 @@ from .prices import Costs, Run, costs_to_go
 from .relaxed_graph import NO_RUN, Relaxation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ....budget import Budget
 
@@ -73,7 +73,8 @@ class GuidedSearch:
         self._bits = (2 * most + 1).bit_length() + 1
         self._spare = _packed([1 << (self._bits - 1)] * len(relaxed.groups), self._bits)
         self._limits = [_packed(epoch, self._bits) | self._spare for epoch in relaxed.epochs]
-        self._runs: dict[int, Sequence[Run]] = {NO_RUN: [()]}
+        self._runs: dict[tuple[int, int], Mapping[int, Sequence[Run]]] = {}
+        """By epoch and first state, and then by last state."""
         self._first = [0] * (len(relaxed.state_of) + 1)
         self._last = [0] * len(relaxed.state_of)
         for edge, source in enumerate(relaxed.sources):
@@ -132,22 +133,21 @@ class GuidedSearch:
 
     def _ways(self, change: int, rates: Costs) -> Sequence[Way]:
         """Return the runs of a change with what they cost."""
-        runs = self._runs.get(change)
-        if runs is None:
-            runs = self._runs[change] = self._runs_of(change)
-        invoked = self._relaxed.epochs[self._relaxed.changes[change].epoch]
+        epoch, start, goal = self._relaxed.changes[change]
+        if (epoch, start) not in self._runs:
+            self._runs[epoch, start] = self._runs_from(start, epoch)
+        invoked = self._relaxed.epochs[epoch]
         return [
             Way(self._uses(run), run, sum(rates.units[number][invoked[number]] for number in run))
-            for run in runs
+            for run in self._runs[epoch, start].get(goal, ())
         ]
 
-    def _runs_of(self, change: int) -> Sequence[Run]:
-        """Return the undominated runs of a change, shortest first."""
-        epoch, start, goal = self._relaxed.changes[change]
+    def _runs_from(self, start: int, epoch: int) -> Mapping[int, Sequence[Run]]:
+        """Return the undominated runs to each other state, shortest first."""
         step, spare = self._relaxed.transitions.step, self._spare
         available = self._limits[epoch]
         found: dict[int, list[int]] = {}
-        runs: list[Run] = []
+        runs: dict[int, list[Run]] = {}
         level: list[tuple[int, int, Run]] = [(start, 0, ())]
         while level:
             longer: list[tuple[int, int, Run]] = []
@@ -162,10 +162,8 @@ class GuidedSearch:
                         continue
                     others.append(use)
                     extended = (*run, number)
-                    if after == goal:
-                        runs.append(extended)
-                    else:
-                        longer.append((after, use, extended))
+                    runs.setdefault(after, []).append(extended)
+                    longer.append((after, use, extended))
             level = longer
         return runs
 

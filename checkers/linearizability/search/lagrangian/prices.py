@@ -8,8 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from heapq import heappop, heappush
-from itertools import accumulate, islice
+from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from splitbrain.histories.columns import Column, column, filled
+from splitbrain.kernels.runtime import checking, kernel
 
 from ..transitions import IMPOSSIBLE
 
@@ -21,8 +24,6 @@ Prices: TypeAlias = "Sequence[Sequence[int]]"
 """For each group and each i: the price of every use made before its (i+1)-th call is invoked."""
 INFINITE_COST = 1 << 60
 """The cost of an impossible step or path."""
-CHUNK_EDGES = 100_000
-"""The number of edges between two budget checks."""
 EDGES_PER_CONFIGURATION = 64
 """This many edges of a pass count as one configuration."""
 Run: TypeAlias = "tuple[int, ...]"
@@ -98,43 +99,55 @@ def _cheapest_runs(
     return found
 
 
+class _Edges(NamedTuple):
+    """The columns of a graph's edges, and the cost of each change."""
+
+    sources: Column
+    targets: Column
+    changes: Column
+    costs: Column
+
+
 def distances(relaxed: Relaxation, rates: Costs, budget: Budget) -> Distances:
     """Return the cheapest way from the beginning to every node: one pass over the edges."""
-    best, edge_to = [INFINITE_COST] * len(relaxed.state_of), [-1] * len(relaxed.state_of)
+    best, edge_to = filled(len(relaxed.state_of), INFINITE_COST), filled(len(relaxed.state_of), -1)
     best[0] = 0
-    costs = rates.costs
-    edges = enumerate(zip(relaxed.sources, relaxed.targets, relaxed.change_of, strict=True))
-    for size in _chunks(len(relaxed.sources)):
-        budget.charge(size // EDGES_PER_CONFIGURATION)
-        for edge, (source, target, change) in islice(edges, size):
-            cost = best[source] + costs[change]
-            if cost < best[target]:
-                best[target] = cost
-                edge_to[target] = edge
+    with checking(budget.check):
+        _forwards(_charged_edges(relaxed, rates, budget), best, edge_to)
     return Distances(best, edge_to)
 
 
 def costs_to_go(relaxed: Relaxation, rates: Costs, budget: Budget) -> Sequence[int]:
     """Return the cheapest cost from every node to the end: one pass over the edges, from the back."""
-    best = [INFINITE_COST] * len(relaxed.state_of)
+    best = filled(len(relaxed.state_of), INFINITE_COST)
     for node in relaxed.ends:
         best[node] = 0
-    costs = rates.costs
-    columns = (relaxed.sources, relaxed.targets, relaxed.change_of)
-    edges = zip(*map(reversed, columns), strict=True)
-    for size in _chunks(len(relaxed.sources)):
-        budget.charge(size // EDGES_PER_CONFIGURATION)
-        for source, target, change in islice(edges, size):
-            cost = best[target] + costs[change]
-            if cost < best[source]:  # noqa: PLR1730 - min() would double the cost of the pass
-                best[source] = cost
+    with checking(budget.check):
+        _backwards(_charged_edges(relaxed, rates, budget), best)
     return best
 
 
-def _chunks(count: int) -> Iterable[int]:
-    """Yield the chunk sizes for a pass over `count` edges."""
-    for begin in range(0, count, CHUNK_EDGES):
-        yield min(CHUNK_EDGES, count - begin)
+def _charged_edges(relaxed: Relaxation, rates: Costs, budget: Budget) -> _Edges:
+    """Return the edges for one pass, and count its work."""
+    budget.charge(len(relaxed.sources) // EDGES_PER_CONFIGURATION)
+    return _Edges(relaxed.sources, relaxed.targets, relaxed.change_of, column(rates.costs))
+
+
+@kernel
+def _forwards(edges: _Edges, best: Column, edge_to: Column) -> None:
+    for edge in range(len(edges.sources)):
+        target = edges.targets[edge]
+        cost = best[edges.sources[edge]] + edges.costs[edges.changes[edge]]
+        if cost < best[target]:
+            best[target] = cost
+            edge_to[target] = edge
+
+
+@kernel
+def _backwards(edges: _Edges, best: Column) -> None:
+    for edge in range(len(edges.sources) - 1, -1, -1):
+        source = edges.sources[edge]
+        best[source] = min(best[source], best[edges.targets[edge]] + edges.costs[edges.changes[edge]])
 
 
 def cheapest_path(relaxed: Relaxation, found: Distances) -> tuple[int, list[int]]:

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 MAX_STATES = 64
 """A key with more states is left to the exact walk: runs between all of them would cost too much."""
 MAX_EDGES = 4_000_000
-"""This many edges take about 150 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
+"""This many edges take about 200 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
 MAX_OPEN_CALLS = 60
 """The maximum number of open calls: the set that an edge linearizes must fit into 64 bits."""
 USUAL_MAX_EDGES = 16
@@ -89,9 +89,9 @@ class Relaxation:
     epochs: list[tuple[int, ...]] = field(default_factory=list)
     changes: list[StateChange] = field(default_factory=list)
     steps: list[Layer] = field(default_factory=list)
-    sources: array[int] = field(default_factory=lambda: array("i"))
-    targets: array[int] = field(default_factory=lambda: array("i"))
-    change_of: array[int] = field(default_factory=lambda: array("i"))
+    sources: array[int] = field(default_factory=lambda: array("q"))
+    targets: array[int] = field(default_factory=lambda: array("q"))
+    change_of: array[int] = field(default_factory=lambda: array("q"))
     bits: array[int] = field(default_factory=lambda: array("q"))
     state_of: array[int] = field(default_factory=lambda: array("i"))
     left: array[int] = field(default_factory=lambda: array("i"))
@@ -108,6 +108,13 @@ def relax(calls: Calls, kinds: Kinds, transitions: Transitions, budget: Budget) 
         ModelError: the model contradicts itself.
     """
     return _Builder(calls, kinds, transitions, budget).build()
+
+
+class _Fan(NamedTuple):
+    """The edges that linearize the same calls from one state: the change and the next state of each."""
+
+    changes: list[int]
+    states: list[int]
 
 
 class _Builder:
@@ -133,6 +140,8 @@ class _Builder:
         self._change_ids: dict[tuple[int, int], int] = {}
         self._relaxed.changes.append(StateChange(0, 0, 0))
         self._reach: dict[int, Sequence[int]] = {}
+        self._fans: dict[tuple[int, int], _Fan] = {}
+        """By state and kind, within the epoch."""
         self._kind_of: dict[int, int] = {}
         self._opened: dict[int, int] = {}
         self._observers = 0
@@ -192,11 +201,13 @@ class _Builder:
             self._relaxed.epochs.append(tuple(self._available))
             self._change_ids.clear()
             self._reach.clear()
+            self._fans.clear()
 
     def _pass(self, alive: Mapping[int, int], wanted: int) -> dict[int, int]:
         """Extend the live configurations until they contain the wanted call; return those that do."""
         width, full = self._width, (1 << self._width) - 1
-        number, left = len(self._relaxed.steps), self._relaxed.left
+        relaxed = self._relaxed
+        number, left, targets = len(relaxed.steps), relaxed.left, relaxed.targets
         survivors: dict[int, int] = {}
         levels: list[dict[int, int]] = [{} for _ in range(width + 1)]
         for configuration, node in alive.items():
@@ -209,26 +220,27 @@ class _Builder:
                 self._budget.spend()
                 left[node] = number
                 state, mask = configuration >> width, configuration & full
-                edges_before = len(self._relaxed.sources)
-                for change, bits, after in self._moves(state, mask):
-                    extended = after << width | mask | bits
-                    if bits & wanted:
-                        extended ^= wanted
-                        found = survivors
-                    else:
-                        found = levels[(mask | bits).bit_count()]
-                    target = found.get(extended)
-                    if target is None:
-                        target = found[extended] = self._node(after)
-                    self._edge(node, target, change, bits)
-                self._budget.spent += (len(self._relaxed.sources) - edges_before) // USUAL_MAX_EDGES
+                edges_before = len(targets)
+                for bits, (changes, states) in self._moves(state, mask):
+                    found = survivors if bits & wanted else levels[(mask | bits).bit_count()]
+                    taken = (mask | bits) & ~wanted
+                    for after in states:
+                        target = found.get(after << width | taken)
+                        if target is None:
+                            target = found[after << width | taken] = self._node(after)
+                        targets.append(target)
+                    relaxed.change_of.fromlist(changes)
+                    relaxed.bits.fromlist([bits] * len(states))
+                edges = len(targets) - edges_before
+                relaxed.sources.fromlist([node] * edges)
+                self._budget.spent += edges // USUAL_MAX_EDGES
             level.clear()
         if len(self._relaxed.sources) > MAX_EDGES:
             raise TooLargeError(f"{len(self._relaxed.sources)} edges")
         return survivors
 
-    def _moves(self, state: int, mask: int) -> Iterable[tuple[int, int, int]]:
-        """Yield (change, bits, state after) of each way to linearize open calls next."""
+    def _moves(self, state: int, mask: int) -> Iterable[tuple[int, _Fan]]:
+        """Yield the open calls that may be linearized next, as bits, with their edges."""
         step, kind_of = self._step, self._kind_of
         absorbed, todo = 0, self._observers & ~mask
         while todo:
@@ -237,23 +249,26 @@ class _Builder:
             if step(kind_of[bit], state) == state:
                 absorbed |= bit
         if absorbed:
-            yield NO_RUN, absorbed, state
+            yield absorbed, _Fan([NO_RUN], [state])
             return
-        reach = self._reach.get(state)
-        if reach is None:
-            reach = self._reach[state] = self._reachable(state)
         todo = (self._observers | self._mutators) & ~mask
         while todo:
             bit = todo & -todo
             todo ^= bit
-            kind = kind_of[bit]
-            alone = step(kind, state)
-            if alone != IMPOSSIBLE:
-                yield NO_RUN, bit, alone
-            for goal in reach:
-                after = step(kind, goal)
-                if after not in (IMPOSSIBLE, alone):
-                    yield self._change(state, goal), bit, after
+            yield bit, self._fans.get((state, kind_of[bit])) or self._new_fan(state, kind_of[bit])
+
+    def _new_fan(self, state: int, kind: int) -> _Fan:
+        """Return the edges of a call alone, and after each run that it demands."""
+        if state not in self._reach:
+            self._reach[state] = self._reachable(state)
+        alone = self._step(kind, state)
+        fan = self._fans[state, kind] = _Fan([], []) if alone == IMPOSSIBLE else _Fan([NO_RUN], [alone])
+        for goal in self._reach[state]:
+            after = self._step(kind, goal)
+            if after not in (IMPOSSIBLE, alone):
+                fan.changes.append(self._change(state, goal))
+                fan.states.append(after)
+        return fan
 
     def _reachable(self, state: int) -> Sequence[int]:
         """Return the other states to which crashed calls lead."""
@@ -285,10 +300,3 @@ class _Builder:
         self._relaxed.state_of.append(state)
         self._relaxed.left.append(STAYS)
         return len(self._relaxed.state_of) - 1
-
-    def _edge(self, source: int, target: int, change: int, bits: int) -> None:
-        relaxed = self._relaxed
-        relaxed.sources.append(source)
-        relaxed.targets.append(target)
-        relaxed.change_of.append(change)
-        relaxed.bits.append(bits)
