@@ -51,7 +51,17 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
     from splitbrain.histories.history import History
 
-__all__ = ["FOREVER", "NONE", "Calls", "KindTable", "Kinds", "Normalised", "normalise", "numbered"]
+__all__ = [
+    "FOREVER",
+    "NONE",
+    "Calls",
+    "KindTable",
+    "Kinds",
+    "Normalised",
+    "arguments_of",
+    "normalise",
+    "numbered",
+]
 FOREVER = 1 << 62
 """The return position of a call that never returned."""
 MANY_KINDS = 100
@@ -318,6 +328,15 @@ class _Described(Sequence[Call]):
                 )
             table.add(call)
         return table
+
+
+def arguments_of(kinds: Kinds, chosen: Iterable[int]) -> dict[int, Any]:
+    """Return the values with which some kinds were invoked, without building their calls."""
+    described = kinds.calls
+    if isinstance(described, _Described) and not described.loose:
+        values, operations = described.history.values, described.operations
+        return {kind: values[operations[kind]] for kind in chosen}
+    return {kind: described[kind].value for kind in chosen}
 
 
 def numbered(calls: Calls, kinds: Kinds, watch: Watch) -> tuple[Fields, Column, Sequence[str], Numbering]:

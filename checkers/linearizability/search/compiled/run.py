@@ -5,7 +5,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.histories.columns import column, longer, places_in_order, plain, zeros
+from splitbrain.histories.columns import column, filled, longer, places_in_order, plain, zeros
 
 from ....budget import BudgetExceeded
 from ...calls import FOREVER
@@ -161,11 +161,10 @@ class Run:
 
 def core_of(tables: Tables) -> Column:
     """Lay out the core at the beginning of the walk."""
-    core = [0] * memory.RULES
-    core += tables.rules
+    core = filled(memory.RULES, 0) + column(tables.rules)
     core[memory.FREE] = (1 << memory.SLOTS) - 1
     core[memory.FRONT] = 1
     core[memory.STATES], core[memory.PLACES] = len(tables.states), len(core)
-    core += [0] * (len(tables.states) * memory.PLACE)
+    core += filled(len(tables.states) * memory.PLACE, 0)
     core[memory.TABLE] = len(core) if tables.table else 0
-    return column(core) + tables.table
+    return core + tables.table

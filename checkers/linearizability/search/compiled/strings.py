@@ -8,7 +8,8 @@ strings. So the table grows with the key, and not with its square.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.columns import column, filled
@@ -42,7 +43,10 @@ class Strings:
     """Numbers the values of one key. `named` are those that its calls read, compare with or exclude."""
 
     def __init__(self, named: Iterable[Any], pieces: Collection[str]) -> None:
-        self._named = sorted({value for value in named if isinstance(value, str)})
+        texts = sorted({value for value in named if isinstance(value, str)})
+        longest = [text for text, following in pairwise(texts) if not following.startswith(text)]
+        self._named = longest + texts[-1:]
+        """Only prefixes of these matter, so a string that begins another is left out."""
         self._pieces = pieces
         self._numbers: dict[Hashable, int] = {}
         self.states: list[Any] = [max(self._named, key=len, default="") + (max(pieces) or " ")]
@@ -54,9 +58,10 @@ class Strings:
             place = bisect_left(self._named, value)
             if place == len(self._named) or not self._named[place].startswith(value):
                 return HIDDEN
-        return self._visible(value)
+        return self.visible(value)
 
-    def _visible(self, value: Any) -> int:
+    def visible(self, value: Any) -> int:
+        """Like `number`, for a state that is known not to be hidden."""
         number = self._numbers.setdefault(freeze(value), len(self.states))
         if number == len(self.states):
             self.states.append(value)
@@ -75,10 +80,9 @@ class Strings:
                 return None
             if value is None or isinstance(value, str):
                 text = value or ""
-                edges += sorted(
-                    (numbers.setdefault(piece, len(numbers)), self._visible(text + piece))
-                    for piece in self._continuing(text, lengths)
-                )
+                for piece in self._continuing(text, lengths):
+                    edge = numbers.setdefault(piece, len(numbers)), self.visible(text + piece)
+                    insort(edges, edge, firsts[-1])
             else:
                 others.append(state)
             firsts.append(len(edges))
@@ -95,10 +99,13 @@ class Strings:
     def _continuing(self, text: str, lengths: Iterable[int]) -> Iterable[str]:
         """Return the pieces that extend `text` to a prefix of some named string."""
         size, named = len(text), self._named
-        first = end = bisect_left(named, text)
-        while end < len(named) and named[end].startswith(text):
-            end += 1
-        following = dict.fromkeys(
-            [name[size : size + length] for length in lengths for name in named[first:end]]
-        )
-        return filter(self._pieces.__contains__, following)
+        place = bisect_left(named, text)
+        found: dict[str, None] = {}
+        while place < len(named) and (name := named[place]).startswith(text):
+            for length in lengths:
+                if (piece := name[size : size + length]) in self._pieces:
+                    found[piece] = None
+                if size + length >= len(name):
+                    break
+            place += 1
+        return found

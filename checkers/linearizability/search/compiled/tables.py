@@ -8,19 +8,20 @@ kind. Kinds with equal rows are one. The appends of a store get edges from `stri
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from splitbrain.histories.columns import column
 
 from ....models.kv import Kv
 from ....models.register import CasRegister, Register
-from ...calls import FOREVER, NONE
+from ...calls import FOREVER, NONE, arguments_of
 from ..transitions import IMPOSSIBLE, Transitions
 from .memory import BLIND, BY_EDGES, BY_ROW, CLASS, DIFFERS, NIL, OBSERVER, OTHER, READS, RULE, RULES, WRITES
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Hashable, Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ....budget import Budget
     from ....models import Model
@@ -47,14 +48,11 @@ class Tables(NamedTuple):
     """The states by the ids of the values that accesses name; empty where the model was asked."""
 
 
-class _Rule(NamedTuple):
-    """The effect of a kind (an access to a value, edges, or a row of a table), and its class."""
+_Rule: TypeAlias = tuple[int, int, int, int, bytes]
+"""What a kind reads, writes and excludes (or `BY_ROW` or `BY_EDGES`), its class, and its row of a table.
 
-    reads: int
-    writes: int
-    differs: int
-    row: bytes
-    kind_class: int
+A store has a rule for nearly every call, and a named tuple takes ten times as long to make.
+"""
 
 
 def tabulate(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Tables | None:
@@ -74,9 +72,7 @@ def tabulate(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Bud
     rows = _closure(transitions, present, budget)
     if rows is None:
         return None
-    rules = {
-        kind: _Rule(BY_ROW, NONE, NONE, column(row).tobytes(), _class_of(row)) for kind, row in rows.items()
-    }
+    rules = {kind: (BY_ROW, NONE, NONE, _class_of(row), column(row).tobytes()) for kind, row in rows.items()}
     useful = set(rules)
     return _assemble(calls, rules, useful, transitions.states, 0, {})
 
@@ -102,8 +98,7 @@ def _accesses(calls: Calls, kinds: Kinds, present: Sequence[int]) -> Tables:
             unnamed = written if unnamed is None else unnamed
             numbers.setdefault(written, number(unnamed))
             written = unnamed
-        access = number(reads[kind]), number(written), number(differs[kind])
-        rules[kind] = _Rule(*access, b"", _class_of_access(*access))
+        rules[kind] = _rule_of_access(number(reads[kind]), number(written), number(differs[kind]))
     return _assemble(calls, rules, _useful(calls, rules), values, initial, numbers)
 
 
@@ -112,36 +107,34 @@ def _with_appends(calls: Calls, kinds: Kinds, present: Sequence[int], budget: Bu
     from .strings import HIDDEN, Strings  # noqa: PLC0415 - only appends need it
 
     reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
-    pieces = {kind: kinds.calls[kind].value for kind in present if not kinds.flat[kind]}
-    named = dict.fromkeys(way[kind] for way in (reads, differs) for kind in present if way[kind] != NONE)
+    accesses = {kind: (reads[kind], writes[kind], differs[kind]) for kind in present if kinds.flat[kind]}
+    pieces = arguments_of(kinds, [kind for kind in present if kind not in accesses])
+    named = [way[kind] for way in (reads, differs) for kind in accesses if way[kind] != NONE]
     strings = Strings((kinds.values[value] for value in named), set(pieces.values()))
-    values = (kinds.initial, *named, *(writes[kind] for kind in present if writes[kind] != NONE))
-    numbers = {NONE: NONE} | {value: strings.number(kinds.values[value]) for value in values}
+    numbers = {NONE: NONE, kinds.initial: strings.number(kinds.values[kinds.initial])}
+    numbers |= {value: strings.visible(kinds.values[value]) for value in named}
+    numbers |= {
+        value: strings.number(kinds.values[value])
+        for _, value, _ in accesses.values()
+        if value not in numbers
+    }
     edges = strings.edges(BASE_MAX_STRINGS + MAX_STRINGS_PER_CALL * len(calls.kinds), budget)
     if edges is None:
         return None
     # An append that no read shows hides the state, as a write does; but only a string can be appended to.
-    unseen = (
-        _Rule(NONE, HIDDEN, NONE, b"", BLIND)
-        if edges.are_all_text
-        else _Rule(BY_EDGES, NONE, NONE, b"", OTHER)
-    )
-    appends = {piece: _Rule(BY_EDGES, number, NONE, b"", OTHER) for piece, number in edges.pieces.items()}
-    rules = {}
-    for kind in present:
-        if kind in pieces:
-            rules[kind] = appends.get(pieces[kind], unseen)
-        else:
-            access = numbers[reads[kind]], numbers[writes[kind]], numbers[differs[kind]]
-            rules[kind] = _Rule(*access, b"", _class_of_access(*access))
+    unseen = _rule_of_access(NONE, HIDDEN, NONE) if edges.are_all_text else (BY_EDGES, NONE, NONE, OTHER, b"")
+    appends = {piece: (BY_EDGES, number, NONE, OTHER, b"") for piece, number in edges.pieces.items()}
+    rules = {kind: appends.get(piece, unseen) for kind, piece in pieces.items()}
+    for kind, (read, written, excluded) in accesses.items():
+        rules[kind] = _rule_of_access(numbers[read], numbers[written], numbers[excluded])
     tables = _assemble(calls, rules, set(rules), strings.states, numbers[kinds.initial], numbers)
     return tables._replace(table=edges.table)
 
 
-def _class_of_access(reads: int, writes: int, differs: int) -> int:
+def _rule_of_access(reads: int, writes: int, differs: int) -> _Rule:
     if writes in (NONE, reads):
-        return OBSERVER
-    return BLIND if reads == NONE and differs == NONE else OTHER
+        return reads, writes, differs, OBSERVER, b""
+    return reads, writes, differs, BLIND if reads == NONE and differs == NONE else OTHER, b""
 
 
 def _useful(calls: Calls, rules: dict[int, _Rule]) -> set[int]:
@@ -155,18 +148,20 @@ def _useful(calls: Calls, rules: dict[int, _Rule]) -> set[int]:
     completed = {
         kind for kind, returned in zip(calls.kinds, calls.returns, strict=True) if returned != FOREVER
     }
-    if any(rules[kind].differs != NONE for kind in completed):
-        return set(rules)
     writers: dict[int, list[int]] = {}
-    for kind, rule in rules.items():
-        if rule.writes != NONE:
-            writers.setdefault(rule.writes, []).append(kind)
+    reads: dict[int, int] = {}
+    for kind, (read, written, excluded, _, _) in rules.items():
+        if excluded != NONE and kind in completed:
+            return set(rules)
+        reads[kind] = read
+        if written != NONE:
+            writers.setdefault(written, []).append(kind)
     useful: set[int] = set()
-    pending = [rules[kind].reads for kind in completed]
+    pending = [reads[kind] for kind in completed]
     while pending:
         for kind in writers.pop(pending.pop(), ()):
             useful.add(kind)
-            pending.append(rules[kind].reads)
+            pending.append(reads[kind])
     return useful
 
 
@@ -201,7 +196,7 @@ def _assemble(
     of_values: Mapping[int, int],
 ) -> Tables:
     """Number the different rules, and give each call the number of its rule."""
-    numbers: dict[Hashable, int] = {}
+    numbers: dict[_Rule, int] = {}
     number_of = {kind: numbers.setdefault(rule, len(numbers)) for kind, rule in rules.items()}
     numbered = list(map(number_of.__getitem__, calls.kinds))
     if len(useful) < len(rules):
@@ -209,12 +204,9 @@ def _assemble(
         for call, returned in enumerate(calls.returns):
             if returned == FOREVER:
                 numbered[call] = crashed[calls.kinds[call]]
-    distinct: Iterable[_Rule] = numbers  # type: ignore[assignment]  # in the order of their numbers
     flattened = [0] * (len(numbers) * RULE)
+    for place, field in enumerate((READS, WRITES, DIFFERS, CLASS)):
+        flattened[field - RULES :: RULE] = map(itemgetter(place), numbers)
     table = column(())
-    for number, rule in enumerate(distinct):
-        base = number * RULE - RULES
-        flattened[base + READS], flattened[base + WRITES] = rule.reads, rule.writes
-        flattened[base + DIFFERS], flattened[base + CLASS] = rule.differs, rule.kind_class
-        table.frombytes(rule.row)
+    table.frombytes(b"".join(map(itemgetter(-1), numbers)))
     return Tables(numbered, flattened, table, states, initial, of_values)
