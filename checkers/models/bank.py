@@ -122,6 +122,8 @@ class _Unopened(Bank):
         """Return {"balances": ...}, or before the first read {"moved": ..., "least": ...}."""
         if state is not None and "balances" in state:
             after = self._bank.step(state["balances"], call)
+            if after is state["balances"]:
+                return state
             return after if after is ILLEGAL else {"balances": after}
         moved: dict[str, float] = {} if state is None else state["moved"]
         least: dict[str, float] = {} if state is None else state["least"]

@@ -23,13 +23,11 @@ from bisect import bisect_right
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...models.base import NOTHING
+from ...models.base import NOTHING, Model
 from ..calls import FOREVER, NONE, Calls, Kinds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
-
-    from ...models import Model
 
 
 FIRST_DISTANCE_CALLS = 16
@@ -84,6 +82,8 @@ def overwritten_with(kinds: Kinds, column: Iterable[int]) -> frozenset[int]:
 
 def states_left(calls: Calls, kinds: Kinds, model: Model, end: int) -> dict[int, Any]:
     """Return the states that the model knows some calls to leave, by call, for windows that end at `end`."""
+    if type(model).state_after is Model.state_after:
+        return {}
     invoked = range(bisect_right(calls.invokes, end))
     recent = list(islice((call for call in reversed(invoked) if calls.returns[call] < end), MAX_ASKED_CALLS))
     described = {call: kinds.calls[calls.kinds[call]] for call in recent}
@@ -103,17 +103,16 @@ def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None
     They start at accesses, and at the calls of `left`, which has the id of the state that each leaves. The
     shortest calls are preferred as starts, since they overlap the fewest others.
     """
-    initials = {
-        call: initial
-        for call, returned in enumerate(calls.returns)
-        if returned < end and (initial := left_behind(kinds, calls.kinds[call])) != NONE
-    }
-    initials.update(left or {})
-    starts = sorted(initials)
+    known = left or {}
+    starts = (
+        (call, initial)
+        for call in reversed(range(bisect_right(calls.invokes, end)))
+        if calls.returns[call] < end
+        and (initial := known.get(call, left_behind(kinds, calls.kinds[call]))) != NONE
+    )
     taken, reach = 0, FIRST_DISTANCE_CALLS
-    while taken < len(starts):
-        near = starts[max(0, len(starts) - reach) : len(starts) - taken]
-        near.sort(key=lambda call: (calls.returns[call] - calls.invokes[call], -call))
+    while initials := dict(islice(starts, reach - taken)):
+        near = sorted(initials, key=lambda call: (calls.returns[call] - calls.invokes[call], -call))
         chosen = sorted(near[:STARTS_PER_DISTANCE], reverse=True)
         first = calls.invokes[chosen[-1]]
         pool = [
@@ -129,4 +128,4 @@ def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None
                 Window(initial, written | {initial}, call, calls.invokes[call], calls.returns[call], end)
             )
         yield Batch(batch, pool)
-        taken, reach = min(reach, len(starts)), reach * 4
+        taken, reach = reach, reach * 4

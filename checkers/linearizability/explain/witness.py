@@ -6,9 +6,13 @@ and the context operations before its window.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple, overload
+
+from splitbrain.histories.columns import column
 
 from ...models import Call
 from ..calls import FOREVER, Calls, Kinds
@@ -66,10 +70,10 @@ class _Twice(Sequence[Call]):
 
     def __init__(self, calls: Sequence[Call]) -> None:
         self._calls = calls
-        self._made: list[Call | None] = [None] * (2 * len(calls))
+        self._made: dict[int, Call] = {}
 
     def __len__(self) -> int:
-        return len(self._made)
+        return 2 * len(self._calls)
 
     @overload
     def __getitem__(self, kind: int) -> Call: ...
@@ -78,11 +82,11 @@ class _Twice(Sequence[Call]):
     def __getitem__(self, kind: int | slice) -> Call | list[Call]:
         if isinstance(kind, slice):
             return [self[each] for each in range(len(self))[kind]]
-        call = self._made[kind]
+        call = self._made.get(kind)
         if call is None:
-            crashed, place = divmod(kind, len(self._made) // 2)
+            crashed, place = divmod(range(len(self))[kind], len(self._calls))
             call = self._calls[place]
-            if crashed % 2:
+            if crashed:
                 call = call._replace(result=None, known=False, applied=True)
             self._made[kind] = call
         return call
@@ -92,12 +96,17 @@ def with_crashed(kinds: Kinds) -> Kinds:
     """Return the original kinds, followed by a crashed variant of each."""
     return kinds._replace(
         calls=_Twice(kinds.calls),
-        observer=[*kinds.observer, *kinds.observer],
-        flat=[*kinds.flat, *kinds.flat],
-        reads=[*kinds.reads, *kinds.reads],
-        writes=[*kinds.writes, *kinds.writes],
-        differs=[*kinds.differs, *kinds.differs],
+        observer=_doubled(kinds.observer),
+        flat=_doubled(kinds.flat),
+        reads=_doubled(kinds.reads),
+        writes=_doubled(kinds.writes),
+        differs=_doubled(kinds.differs),
     )
+
+
+def _doubled(values: Sequence[Any]) -> Sequence[Any]:
+    """Return values twice over. A column stays one: a list would need an object for each of its numbers."""
+    return (column(values) if isinstance(values, (array, memoryview)) else list(values)) * 2
 
 
 PRICING_CONFIGURATIONS = 200_000
@@ -161,11 +170,10 @@ class Completion:
         context = [witness.window.start]
         if witness.refutation.rule == "never-written":
             sought = kinds.reads[witness.calls.kinds[witness.refutation.core[0]]]
-            earlier = [
-                call
-                for call, returned in enumerate(calls.returns)
-                if returned < witness.window.invoked and left_behind(kinds, calls.kinds[call]) == sought
-            ]
-            context += [max(earlier, key=calls.returns.__getitem__)] if earlier else []
+            latest_first = sorted(range(len(calls.kinds)), key=calls.returns.__getitem__, reverse=True)
+            earlier = (call for call in latest_first if calls.returns[call] < witness.window.invoked)
+            context += islice(
+                (call for call in earlier if left_behind(kinds, calls.kinds[call]) == sought), 1
+            )
         columns = zip(witness.calls[1:], calls.restricted(context)[1:], strict=True)
         return witness._replace(calls=Calls(calls.key, *([*one, *other] for one, other in columns)))
