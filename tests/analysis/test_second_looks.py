@@ -178,3 +178,10 @@ def test_a_counter_of_jepsen_that_was_never_read_keeps_its_verdict_and_says_so()
 def test_a_cas_of_a_value_that_nobody_wrote_is_no_cycle():
     verdict = splitbrain.check(in_turn(write(0, 5), read(0, 5), (1, "cas", [9, 9], [9, 9])))
     assert "found 9, which no other operation writes" in verdict.reason
+
+
+@pytest.mark.parametrize(("first_read", "expected"), [(None, "unknown"), ("a", False)])
+def test_values_seem_not_to_be_logged_only_if_no_written_one_is_read(first_read, expected):
+    first = [write(0, first_read), read(1, first_read)]
+    rest = [each for number in range(12) for each in (write(0, f"w{number}"), read(1, f"r{number}"))]
+    assert splitbrain.check(in_turn(*first, *rest)).valid == expected

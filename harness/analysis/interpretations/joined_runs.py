@@ -10,9 +10,10 @@ Each run begins with new objects, so what the first one wrote seems lost in the 
 from __future__ import annotations
 
 from dataclasses import replace
-from heapq import nlargest
 from itertools import pairwise
 
+from splitbrain.histories.columns import filled, is_rising, places_in_order
+from splitbrain.histories.event_times import idle_times
 from splitbrain.histories.history import NO_TIME, OK, History
 
 MIN_RUN_OPERATIONS = 20
@@ -39,6 +40,8 @@ def _returned(history: History) -> int:
 
 def _new_clocks(history: History) -> list[int]:
     """Return the operations at which a process's time stamps restart."""
+    if is_rising(history.time):
+        return []
     cuts, latest = [], dict[int, int]()
     first = last = history.time[0]
     for index, (process, time) in enumerate(zip(history.process, history.time, strict=True)):
@@ -53,17 +56,17 @@ def _new_clocks(history: History) -> list[int]:
 
 def _pauses(history: History) -> list[int]:
     """Return the operations that follow a pause longer than all operations together."""
-    gaps, latest = [], history.time[0]
-    for time, end, status in zip(history.time, history.end_time, history.status, strict=True):
-        gaps.append(max(0, time - latest))
-        latest = max(latest, time, end if status == OK else time)
-    pauses = nlargest(len(history) // MIN_RUN_OPERATIONS, zip(gaps, range(len(history)), strict=True))
+    gaps = filled(len(history), 0)
+    latest = idle_times(history.time, history.end_time, history.status, gaps)
+    longest = places_in_order(gaps)[::-1][: len(history) // MIN_RUN_OPERATIONS]
     busy, count = latest - history.time[0], 0
-    for number, (pause, _) in enumerate(pauses, 1):
-        busy -= pause
-        if pause > max(busy, 0):
+    for number, index in enumerate(longest, 1):
+        busy -= gaps[index]
+        if gaps[index] > max(busy, 0):
             count = number
-    cuts = sorted(index for _, index in pauses[:count])
+    if not count:
+        return []
+    cuts = sorted(longest[:count])
     parts = [history.f[begin:end] for begin, end in pairwise([0, *cuts, len(history)])]
     return (
         cuts if all(len(part) >= MIN_RUN_OPERATIONS and set(part) == set(history.f) for part in parts) else []

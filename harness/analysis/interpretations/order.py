@@ -13,13 +13,14 @@ from __future__ import annotations
 
 from array import array
 from dataclasses import replace
-from itertools import accumulate, chain, groupby, islice, pairwise
+from itertools import accumulate, groupby, islice
 from math import lgamma, log
 from operator import sub
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.columns import is_rising
+from splitbrain.histories.event_times import goes_back
 from splitbrain.histories.history import LAST, NEVER, NO_TIME, OK, History
 
 if TYPE_CHECKING:
@@ -54,19 +55,7 @@ def _starts_over(history: History) -> bool:
 
 def is_out_of_order(history: History) -> bool:
     """Return whether every event has a time stamp, and some line has an earlier one than the line before."""
-    if not len(history) or NO_TIME in history.time:
-        return False
-    last = max(chain(history.invoke, history.complete))
-    times = array("q", [NO_TIME]) * (last + 1)
-    for invoke, complete, time, end in zip(
-        history.invoke, history.complete, history.time, history.end_time, strict=True
-    ):
-        times[invoke] = time
-        if complete != NEVER:
-            if end == NO_TIME:
-                return False
-            times[complete] = end
-    return any(earlier > later for earlier, later in pairwise(filter(NO_TIME.__ne__, times)))
+    return goes_back(history.invoke, history.complete, history.time, history.end_time)
 
 
 def needs_time_order(history: History) -> bool:

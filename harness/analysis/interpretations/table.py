@@ -218,7 +218,7 @@ def _was_overtaken(history: History) -> bool:
 
 
 def _values_not_logged(case: Case) -> Proposal | None:
-    if case.model.name not in (*REGISTERS, "rw-register"):
+    if case.model.name not in (*REGISTERS, "rw-register") or values.begins_with_written_values(case.history):
         return None
     unwritten, others = values.unwritten_values(case.history)
     if others or len(unwritten) < EVIDENCE_MIN_OPERATIONS or values.are_numbers_text(case.history):

@@ -11,6 +11,7 @@ import json
 import re
 from array import array
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
@@ -27,6 +28,7 @@ NULL_WORDS = frozenset(
     | {"not found", "not_found", "notfound", "key not found", "no such key", "-1"}
 )
 """What programs log for a missing value, in lower case and without quotes."""
+FIRST_OPERATIONS = 1_000
 _WRITES = frozenset({"w", "write", "append"})
 _ACTION = 3
 
@@ -170,6 +172,17 @@ def unwritten_values(history: History) -> tuple[set[Any], bool]:
         if not read:
             break
     return read, len(read) < count
+
+
+def begins_with_written_values(history: History) -> bool:
+    """Return whether one of the first reads returns what was written before, which spares a whole pass."""
+    written = set[Any]()
+    for wrote, found in islice(_accesses(history), FIRST_OPERATIONS):
+        written.update(map(freeze, wrote if isinstance(wrote, list) else [wrote]))
+        read = found if isinstance(found, list) else [found]
+        if any(each is not None and freeze(each) in written for each in read):
+            return True
+    return False
 
 
 def without_reads_of(history: History, unwritten: Collection[Any]) -> History:
