@@ -9,7 +9,9 @@ sorted into *levels*, by how much they assume:
 
 - ordering a completed call assumes nothing, and stays on its level;
 - ordering one of the latest timeouts goes one level up, and older ones further;
-- a configuration that was reached before with other timeouts goes up too: it is probably the same dead end.
+- a configuration that was reached before with other timeouts goes up too: it is probably the same dead end;
+- so do further states that the same calls lead to. Calls that don't commute, such as appends, have a
+  state for each permutation, and if one of them came too early, all permutations are dead ends.
 
 A path that gets further than any before returns to level 0. While none does, the levels take turns, and the
 lower ones get more work. So the search widens only where it is stuck, and neither backtracking nor the
@@ -67,8 +69,14 @@ PATIENCE_STEPS_WITH_TIMEOUTS = 300_000
 """Enough for five restarts. The exact searches are slow with timeouts, so they can wait."""
 PATIENCE_STEPS_PER_CALL = 100
 """They are quick on a short key, too."""
+SUSPICION_STEPS = 50_000
+"""Few dead ends of a valid history last this long, so a cheap attempt to refute the key is worth a pause."""
 MAX_VISITS = 3
 """How often a configuration is explored with other timeouts. A counter reaches a sum in countless ways."""
+STATES_ON_FIRST_LEVEL = 4
+"""How many states of the same calls are explored on level 0. Each further level doubles that."""
+FEW_STATES = 256
+"""With no more states than this, permutations soon meet again, and putting some off gains nothing."""
 
 
 class Problem(NamedTuple):
@@ -175,6 +183,9 @@ class OptimisticSearch:
         self._steps_since_progress: dict[int, int] = {}
         self._visits: dict[tuple[int, Any, int], tuple[tuple[int, int], ...]] = {}
         """By configuration, the level and the timeouts used of each visit."""
+        self._states_seen: set[Any] = set()
+        self._states_by_calls: dict[tuple[int, int], int] = {}
+        """How many states were reached with these returns passed and open calls ordered."""
         self._records: list[Node] = [(0, problem.initial, 0, 0, None)]
         """The nodes that got further than all before them, without those that a restart gave up."""
         self._fruitless_steps = 0
@@ -216,6 +227,8 @@ class OptimisticSearch:
             self._records.pop()
         self._levels.clear()
         self._visits.clear()
+        self._states_seen.clear()
+        self._states_by_calls.clear()
         self._steps_since_progress.clear()
         for node in self._records[-RESTART_NODES:]:
             self._push(0, node[0], iter([node]))
@@ -281,6 +294,14 @@ class OptimisticSearch:
                     return
                 level += 1
         self._visits[configuration] = (*visits, (level, used))
+        # Counting would slow down the many short dead ends, and those where the timeouts are the question.
+        if not used and self._fruitless_steps > HEAD_START_STEPS and not visits:
+            self._states_seen.add(state)
+            if len(self._states_seen) > FEW_STATES:
+                calls = (stage, ordered)
+                earlier = self._states_by_calls.get(calls, 0)
+                self._states_by_calls[calls] = earlier + 1
+                level = max(level, (earlier // STATES_ON_FIRST_LEVEL).bit_length())
         self._push(level, stage, self._completed_moves(node, level))
 
     def _push(self, level: int, stage: int, moves: Iterator[Node]) -> None:
