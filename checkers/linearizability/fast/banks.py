@@ -16,6 +16,7 @@ A refutation holds for a bank without overdrafts too. An order holds for it only
 
 from __future__ import annotations
 
+from bisect import insort
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -25,14 +26,14 @@ from ...models.base import ILLEGAL
 from ...values import ANYTHING
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
-from ..search.optimistic import OptimisticSearch, first_patience, is_worth_trying, problem_of
+from ..search.optimistic import SUSPICION_STEPS, OptimisticSearch, first_patience, is_worth_trying, problem_of
 from ..search.transitions import IMPOSSIBLE
 from . import shortfalls
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...budget import Watch
+    from ...budget import Budget, Watch
     from ...models import Model
 
 MIN_CRASHED_TRANSFERS = 6
@@ -42,6 +43,8 @@ MIN_OPEN_CALLS = 16
 OPTIMISTIC_MIN_CRASHED_TRANSFERS = 16
 """From here on, the sums for one read take longer than the optimistic search does."""
 MAX_OPTIONAL_TRANSFERS = 36
+MAX_UNHALVED_TRANSFERS = 5
+"""So few have their sums listed sooner than two halves are matched."""
 BASE_MAX_SUMS, MAX_SUMS_PER_CALL = 3_000_000, 300
 """The search gives up after this much work: about a second, and more for a long history."""
 SUMS_PER_CONFIGURATION = 64
@@ -52,10 +55,12 @@ class _TooHardError(Exception):
 
 
 class _Node(NamedTuple):
-    """The state after a read. The calls not yet placed are those `left`, and all from `cursor` on."""
+    """The state after a read. Its `reads` and `transfers`, and the calls from `cursor` on, are unplaced."""
 
     cursor: int
-    left: tuple[int, ...]
+    reads: tuple[int, ...]
+    """The first to return comes first."""
+    transfers: tuple[int, ...]
     balances: int | None
     """None before the first read, if the opening balances are unknown."""
 
@@ -77,17 +82,28 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
     try:
         search = _Search(calls, kinds, watch)
         has_many_timeouts = calls.returns.count(FOREVER) >= OPTIMISTIC_MIN_CRASHED_TRANSFERS
-        if has_many_timeouts and search.wrong_total is not None:
-            return Refutation("no-sum", (search.wrong_total,))
-        if has_many_timeouts and is_worth_trying(watch.budget):
-            order = search.optimistically(calls, kinds, model)
-            if order is not None:
-                return Linearization(order)
-        if has_many_timeouts and (refutation := shortfalls.refute(calls, search.is_read, search.terms)):
-            return refutation
+        if has_many_timeouts and (read := search.wrong_total()) is not None:
+            return Refutation("no-sum", (read,))
+        if has_many_timeouts and (outcome := _despite_timeouts(search, calls, kinds, model, watch.budget)):
+            return outcome
         return search.run(model)
     except _TooHardError as error:
         return Undecided(str(error))
+
+
+def _despite_timeouts(
+    search: _Search, calls: Calls, kinds: Kinds, bank: Bank, budget: Budget
+) -> Outcome | None:
+    """Give the optimistic search its turn, and look for a shortfall as soon as it seems stuck."""
+    if not is_worth_trying(budget):
+        return shortfalls.refute(calls, search.is_read, search.terms)
+    optimistic, patience = search.optimistic(calls, kinds, bank), first_patience(calls)
+    order = optimistic.run(budget, min(SUSPICION_STEPS, patience))
+    if order is None:
+        if refutation := shortfalls.refute(calls, search.is_read, search.terms):
+            return refutation
+        order = optimistic.run(budget, patience)
+    return None if order is None else Linearization(order)
 
 
 class _Search:
@@ -103,29 +119,35 @@ class _Search:
         self._sums_left = BASE_MAX_SUMS + MAX_SUMS_PER_CALL * len(self._calls)
         if isinstance(self._opening, dict) and any(isinstance(part, dict) for part in self._opening.values()):
             raise _TooHardError("it begins in the middle of a history")
-        terms = [self._terms(call) for call in watch.over(range(len(self._calls)), "adding up the transfers")]
-        self.terms = terms
-        terms = [*terms, [*by_account(self._opening).items()]]
-        if any(type(amount) is not int for some in terms for _, amount in some):
+        call_of = dict(zip(calls.kinds, range(len(self._calls)), strict=True))
+        terms = {
+            kind: self._terms(call_of[kind]) for kind in watch.over([*call_of], "adding up the transfers")
+        }
+        self.terms = [terms[kind] for kind in calls.kinds]
+        opening = [*by_account(self._opening).items()]
+        amounts = [amount for some in (*self.terms, opening) for _, amount in some]
+        if set(map(type, amounts)) - {int}:
             raise _TooHardError("an amount is not a whole number")
         # No sum of digits can reach half of the base, so equal numbers have equal digits.
-        base = 2 * sum(abs(amount) for some in terms for _, amount in some) + 1
-        digits: dict[str, int] = {}
-        self._packed = [
-            sum(amount * base ** digits.setdefault(account, len(digits)) for account, amount in some)
-            for some in terms
-        ]
-        totals = {
-            call: sum(dict(terms[call]).values()) for call, is_read in enumerate(self.is_read) if is_read
-        }
-        expected = next(iter(totals.values()), 0)
-        self.wrong_total = next((call for call, total in totals.items() if total != expected), None)
-        """The first read whose balances add up to another total than those before it."""
+        base = 2 * sum(map(abs, amounts)) + 1
+        accounts = {account: None for some in (*terms.values(), opening) for account, _ in some}
+        self._units = {account: base**digit for digit, account in enumerate(accounts)}
+        packed = {kind: self._pack(some) for kind, some in terms.items()}
+        self._packed = [*map(packed.__getitem__, calls.kinds), self._pack(opening)]
         self._base = base
-        self._units = {account: base**digit for account, digit in digits.items()}
 
-    def optimistically(self, calls: Calls, kinds: Kinds, bank: Bank) -> list[int] | None:
-        """Return the order that the optimistic search finds, if any.
+    def _pack(self, terms: Sequence[tuple[str, int]]) -> int:
+        return sum(amount * self._units[account] for account, amount in terms)
+
+    def wrong_total(self) -> int | None:
+        """Return the first read whose balances add up to another total than those before it."""
+        reads = (call for call, is_read in enumerate(self.is_read) if is_read)
+        totals = {call: sum(dict(self.terms[call]).values()) for call in reads}
+        expected = next(iter(totals.values()), 0)
+        return next((call for call, total in totals.items() if total != expected), None)
+
+    def optimistic(self, calls: Calls, kinds: Kinds, bank: Bank) -> OptimisticSearch:
+        """Return an optimistic search of the same calls.
 
         Up to the first read the model itself takes the steps, since it knows the rules of the opening. Its
         states are wrapped in a tuple. Later ones are packed, and doubled so that none is `IMPOSSIBLE`.
@@ -146,7 +168,7 @@ class _Search:
             return state + doubled if bank.overdraft or self._has_funds(call, state // 2) else IMPOSSIBLE
 
         problem = by_model._replace(initial=(by_model.initial,), step=step, observers=())
-        return OptimisticSearch(problem).run(self._watch.budget, first_patience(calls))
+        return OptimisticSearch(problem)
 
     def _has_funds(self, call: int, balances: int) -> bool:
         """Return whether a call overdraws no account. No balance is negative, so each is one digit."""
@@ -164,11 +186,11 @@ class _Search:
         return [(str(call.value["from"]), -amount), (str(call.value["to"]), amount)]
 
     def run(self, model: Model) -> Outcome:
-        start = self._widened(_Node(0, (), None if self._opening is None else self._packed[-1]))
+        start = self._widened(0, [], [], None if self._opening is None else self._packed[-1])
         path: list[tuple[Sequence[int], Iterator[tuple[Sequence[int], _Node]]]] = []
         placed: Sequence[int] = ()
         node, seen, furthest, depth = start, {start}, start, 0
-        while any(self.is_read[call] for call in node.left):
+        while node.reads:
             path.append((placed, self._steps(node)))
             if len(path) > depth:
                 furthest, depth = node, len(path)
@@ -181,51 +203,59 @@ class _Search:
                 else:
                     placed, node = step
             seen.add(node)
-        rest = [call for call in node.left if self._returns[call] != FOREVER]
+        rest = [call for call in node.transfers if self._returns[call] != FOREVER]
         return self._replayed([*(segment for segment, _ in path), placed], rest, model)
 
-    def _widened(self, node: _Node) -> _Node:
-        """Add the calls that were invoked before any remaining read returned."""
-        cursor, left = node.cursor, [*node.left]
-        limit = min((self._returns[call] for call in left if self.is_read[call]), default=FOREVER)
-        while cursor < len(self._calls) and self._invokes[cursor] < limit:
-            limit = min(limit, self._returns[cursor]) if self.is_read[cursor] else limit
-            left.append(cursor)
+    def _widened(self, cursor: int, reads: list[int], transfers: list[int], balances: int | None) -> _Node:
+        """Return a node, with the calls that were invoked before any remaining read returned."""
+        invokes, returns = self._invokes, self._returns
+        while cursor < len(invokes) and (not reads or invokes[cursor] < returns[reads[0]]):
+            if self.is_read[cursor]:
+                insort(reads, cursor, key=returns.__getitem__)
+            else:
+                transfers.append(cursor)
             cursor += 1
-        return _Node(cursor, tuple(left), node.balances)
+        return _Node(cursor, tuple(reads), tuple(transfers), balances)
 
     def _steps(self, node: _Node) -> Iterator[tuple[Sequence[int], _Node]]:
         """Yield the transfers and the read that may come next, and the node after them."""
         invokes, returns, packed = self._invokes, self._returns, self._packed
-        reads = sorted((call for call in node.left if self.is_read[call]), key=returns.__getitem__)
-        transfers = [call for call in node.left if not self.is_read[call]]
-        first_return = min(map(returns.__getitem__, transfers), default=FOREVER)
-        # A read that needs no transfer at all loses nothing by coming first.
-        free = [read for read in reads if packed[read] == node.balances and invokes[read] < first_return]
+        cursor, reads, transfers, balances = node
+        work = 4 * (len(reads) + len(transfers))
+        for read in reads:
+            # A read that needs no transfer at all loses nothing by coming first.
+            if packed[read] == balances and all(invokes[read] < returns[call] for call in transfers):
+                self._spend(work)
+                yield [read], self._widened(cursor, _without(reads, read), [*transfers], balances)
+                return
         # Before the first read, a transfer that timed out can't be told from another opening balance.
-        is_known = node.balances is not None
-        for read in free[:1] or reads:
+        is_known = balances is not None
+        for read in reads:
             due = [call for call in transfers if returns[call] < invokes[read]]
             optional = [
                 call
                 for call in transfers
                 if returns[call] > invokes[read] and (returns[call] != FOREVER or (is_known and packed[call]))
             ]
-            missing = packed[read] - (node.balances or 0) - sum(packed[call] for call in due)
+            missing = packed[read] - (balances or 0) - sum(map(packed.__getitem__, due))
             amounts = [packed[call] if is_known else 0 for call in optional]
-            for chosen in [0] if free else self._subsets(amounts, missing if is_known else 0):
-                taken = {*due, *(call for bit, call in enumerate(optional) if chosen >> bit & 1)}
-                left = tuple(call for call in node.left if call != read and call not in taken)
-                self._spend(len(node.left) * 4)
-                last_invoked = max(map(invokes.__getitem__, taken), default=-1)
+            for chosen in self._subsets(amounts, missing if is_known else 0):
+                taken = sorted(due + [call for bit, call in enumerate(optional) if chosen >> bit & 1])
+                left = sorted(set(transfers).difference(taken))
+                self._spend(work)
                 # Real time: nothing may stay behind that had returned before a chosen transfer began.
-                if all(returns[call] > last_invoked for call in left):
-                    yield [*sorted(taken), read], self._widened(_Node(node.cursor, left, packed[read]))
+                if not taken or all(returns[call] > invokes[taken[-1]] for call in left):
+                    yield [*taken, read], self._widened(cursor, _without(reads, read), left, packed[read])
 
     def _subsets(self, amounts: Sequence[int], total: int) -> Iterator[int]:
         """Yield, as bit masks, the subsets of the amounts that have this total."""
         if len(amounts) > MAX_OPTIONAL_TRANSFERS:
             raise _TooHardError(f"more than {MAX_OPTIONAL_TRANSFERS} transfers may or may not have happened")
+        if len(amounts) <= MAX_UNHALVED_TRANSFERS:
+            sums = self._all_sums(amounts)
+            if total in sums:
+                yield from (mask for mask, some in enumerate(sums) if some == total)
+            return
         half = len(amounts) // 2
         lower: dict[int, list[int]] = defaultdict(list)
         for mask, some in enumerate(self._all_sums(amounts[:half])):
@@ -273,6 +303,13 @@ class _Search:
 
     def _refutation(self, furthest: _Node) -> Refutation:
         """Return the read that no choice explains, after the longest order of reads."""
-        stuck = min((call for call in furthest.left if self.is_read[call]), key=self._returns.__getitem__)
-        running = [call for call in furthest.left if self._returns[stuck] < self._returns[call] != FOREVER]
+        stuck = furthest.reads[0]
+        left = sorted(furthest.reads + furthest.transfers)
+        running = [call for call in left if self._returns[stuck] < self._returns[call] != FOREVER]
         return Refutation("no-sum", (stuck, *running), is_earliest=True)
+
+
+def _without(calls: Sequence[int], call: int) -> list[int]:
+    rest = [*calls]
+    rest.remove(call)
+    return rest
