@@ -349,21 +349,22 @@ def _decide(
 def _first_outcome(
     calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
 ) -> KeyOutcome:
-    algorithm = ""
+    algorithm, searches = "", None
     try:
         budget.check()
         if method == "auto" and type(model).places is not Model.places:
             from .fast import transactions_by_key  # noqa: PLC0415 - only for transactions
-            from .search.choose import find_order  # noqa: PLC0415 - as above
+            from .search.choose import Searches  # noqa: PLC0415 - as above
 
             # Single keys can only refute, and take longer than finding the order of a valid history.
-            if found := find_order(calls, kinds, model, initial, budget):
+            searches = Searches(calls, kinds, model, initial, budget)
+            if found := searches.optimistically():
                 return KeyOutcome(calls, *found)
             algorithm = transactions_by_key.ALGORITHM
             seen = transactions_by_key.refuted(calls, kinds, model, initial, budget)
             if seen is not None:
                 return KeyOutcome(seen.view.calls, seen.outcome, algorithm, view=seen.view)
-        decided = dispatch.decide(calls, kinds, model, initial, budget, method=method)
+        decided = dispatch.decide(calls, kinds, model, initial, budget, method=method, searches=searches)
     except BudgetExceeded as exceeded:
         when = "while its transactions were checked key by key" if algorithm else "before its check began"
         return KeyOutcome(calls, Undecided(f"{exceeded} was reached {when}"), algorithm)

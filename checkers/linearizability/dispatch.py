@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from ..models import Model
     from .calls import Calls, Kinds
+    from .search.choose import Searches
 
 
 class Decider(Protocol):
@@ -58,9 +59,19 @@ def fast_algorithm(reference: str) -> Fast | None:
 
 
 def decide(
-    calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget, *, method: str = "auto"
+    calls: Calls,
+    kinds: Kinds,
+    model: Model,
+    initial: Any,
+    budget: Budget,
+    *,
+    method: str = "auto",
+    searches: Searches | None = None,
 ) -> Decided:
-    """Decide one key with the first algorithm that can, or report why each was inconclusive."""
+    """Decide one key with the first algorithm that can, or report why each was inconclusive.
+
+    `searches` are the general searches of this key, if the caller has begun them.
+    """
     search = SEARCHES.get(method)
     if search is not None:
         return Decided(load(search)(calls, kinds, model, initial, budget), method)
@@ -89,7 +100,7 @@ def decide(
             tried.append(Tried("zones", outcome))
     from .search import choose  # noqa: PLC0415 - unique values need no search
 
-    decided = choose.decide(calls, kinds, model, initial, budget)
+    decided = searches.decide() if searches else choose.decide(calls, kinds, model, initial, budget)
     return decided._replace(tried=[*tried, *decided.tried])
 
 

@@ -80,16 +80,10 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
     Raises:
         ModelError: the model contradicts itself.
     """
-    key = _Key(calls, kinds, model, initial, budget)
-    return key.decide()._replace(tried=key.tried)
+    return Searches(calls, kinds, model, initial, budget).decide()
 
 
-def find_order(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Decided | None:
-    """Give the optimistic search one turn. None if that decides nothing and there is budget left."""
-    return _Key(calls, kinds, model, initial, budget).optimistically()
-
-
-class _Key:
+class Searches:
     """The search problem of one key, and the algorithms tried on it so far."""
 
     def __init__(self, calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> None:
@@ -103,7 +97,10 @@ class _Key:
         self.is_flat = all(map(kinds.flat.__getitem__, calls.kinds))
 
     def decide(self) -> Decided:
-        """Try the algorithms in order."""
+        """Try the algorithms in order. The optimistic search goes on where an earlier turn has left it."""
+        return self._first_outcome()._replace(tried=self.tried)
+
+    def _first_outcome(self) -> Decided:
         calls, budget = self.calls, self.budget
         if len(calls.kinds) < COMPILED_SEARCH_MIN_CALLS:
             decided = self.at_once() or self.optimistically()
@@ -136,18 +133,30 @@ class _Key:
 
         if not optimistic.is_worth_trying(self.budget):
             return None
+        is_first_turn = self.optimistic is None
         if self.optimistic is None:
             problem = optimistic.problem_of(self.calls, self.kinds, self.model, self.initial)
             self.optimistic = optimistic.OptimisticSearch(problem)
-        search = self.optimistic
+        search, patience = self.optimistic, optimistic.first_patience(self.calls) + steps
+        pause = min(patience, optimistic.SUSPICION_STEPS) if is_first_turn else patience
         try:
-            order = search.run(self.budget, optimistic.first_patience(self.calls) + steps)
+            order = search.run(self.budget, pause)
+            if order is None and pause < patience:
+                if refuted := self.if_frozen(search.furthest):
+                    return refuted
+                order = search.run(self.budget, patience)
         except BudgetExceeded as exceeded:
             ordered = f"{search.furthest:,} of {search.completed:,} completed operations had been ordered"
             return Decided(Undecided(f"{exceeded} was reached when {ordered}"), OPTIMISTIC)
         if order is None:
             return self.near_dead_end(search.furthest)
         return Decided(Linearization(order), OPTIMISTIC)
+
+    def if_frozen(self, passed: int) -> Decided | None:
+        """Try to refute the key where the optimistic search seems stuck, if the state stands still there."""
+        from .near_dead_end import refute_if_frozen  # noqa: PLC0415 - a valid history rarely needs it
+
+        return refute_if_frozen(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
     def near_dead_end(self, passed: int) -> Decided | None:
         """Try to refute the key where the optimistic search is stuck, once for each place."""

@@ -8,6 +8,9 @@ Every earlier timeout may still take effect in a window, since it isn't known wh
    takes over: a window may have few states, even if the key has many.
 2. If the timeouts can explain each narrow window, they may still be too few for a wide one. Pricing gets the
    *widest windows* that have few states, such as the whole time for which a replica was stale.
+
+A long window of the second kind is a sign of a violation by itself, so it is tried before the optimistic
+search has given up.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from ..explain.witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, with
 from ..outcome import Cut, Decided, Outcome, Refutation, Undecided, Within
 from . import configuration_graph
 from .lagrangian import pricing
-from .transitions import Transitions
+from .transitions import Transitions, merge_crashed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,6 +39,8 @@ MAX_RETURNS_BEYOND = 128
 MAX_WIDE_STATES = 16
 """The limits of a wide window. The work of pricing grows with the square of the states."""
 WIDE_WINDOWS = 2
+FROZEN_MIN_CALLS = 64
+"""If so many completed calls show only a few states, the object has probably stopped changing."""
 MAX_CONFIGURATIONS = 20 * TRIAL_CONFIGURATIONS
 """The work for narrow windows. If this many are too hard, so are the rest."""
 WALK, PRICED = "configurations", "priced"
@@ -49,11 +54,24 @@ class _Shown(NamedTuple):
     members: list[int]
     calls: Calls
 
+    @property
+    def completed(self) -> int:
+        return len(self.members) - self.calls.returns.count(FOREVER)
+
 
 def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int) -> Decided | None:
     """Return the refutation of a window that ends soon after `passed` returns, or None."""
     dead_end = _DeadEnd(calls, kinds, model, budget, passed)
     return dead_end.by_narrow_windows() or dead_end.by_wide_windows()
+
+
+def refute_if_frozen(
+    calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int
+) -> Decided | None:
+    """Like `refute`, if a long window with few states is refuted. A valid history seldom has one to try."""
+    dead_end = _DeadEnd(calls, kinds, model, budget, passed)
+    refuted = dead_end.by_wide_windows(FROZEN_MIN_CALLS, count=1)
+    return refuted and (dead_end.by_narrow_windows() or refuted)  # a narrow one is easier to read
 
 
 class _DeadEnd:
@@ -85,17 +103,23 @@ class _DeadEnd:
                     break
         return None
 
-    def by_wide_windows(self) -> Decided | None:
+    def by_wide_windows(self, least: int = 0, count: int = WIDE_WINDOWS) -> Decided | None:
+        """Price the `count` widest windows with few states, of `least` completed calls or more."""
         if FOREVER not in self._calls.returns:
             return None
         widest: list[_Shown] = []
+        fitting = len(self._ends)
         for window in self._narrowest(self._ends[0]):
             if self._budget.ended or self._is_too_wide(window, window.end):
                 break
-            fitting = bisect_left(self._ends, 1, lo=1, key=partial(self._is_too_wide, window))
+            # A window that begins earlier mostly ends where the one before it did.
+            if self._is_too_wide(window, self._ends[fitting - 1]):
+                fitting = bisect_left(self._ends, 1, 1, fitting - 1, key=partial(self._is_too_wide, window))
             widest.append(self._through(window._replace(end=self._ends[fitting - 1])))
-        widest.sort(key=lambda shown: shown.calls.returns.count(FOREVER) - len(shown.members))
-        for shown in widest[:WIDE_WINDOWS]:
+        widest.sort(key=lambda shown: -shown.completed)
+        for shown in widest[:count]:
+            if shown.completed < least:
+                break
             outcome = self._decide(shown, PRICED, PRICING_CONFIGURATIONS)
             if refuted := self._as_refutation(shown, outcome, PRICED):
                 return refuted
@@ -127,8 +151,8 @@ class _DeadEnd:
 
         Without a merging of states, pricing the whole key is as easy as pricing a window.
         """
-        present = set(self._through(window._replace(end=end)).calls.kinds)
-        described = [self._kinds.calls[kind] for kind in present]
+        calls = self._through(window._replace(end=end)).calls
+        described = [self._kinds.calls[kind] for kind in set(calls.kinds)]
         assert window.start is not None
         known = set(self._model.places(self._kinds.calls[self._calls.kinds[window.start]]))
         if not all(known.issuperset(self._model.places(call)) for call in described):
@@ -136,6 +160,11 @@ class _DeadEnd:
         merging = self._model.merging(described)
         if merging is None:
             return True
+        present = {
+            kind
+            for kind in merge_crashed(calls, self._kinds, merging).kinds
+            if not self._kinds.observer[kind]
+        }
         transitions = Transitions(self._model, self._kinds, self._values[window.initial], merging)
         for state, _ in enumerate(transitions.states):  # it grows meanwhile
             for kind in present:

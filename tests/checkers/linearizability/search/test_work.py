@@ -1,0 +1,74 @@
+"""The searches don't waste work, which is counted in configurations."""
+
+import runpy
+from pathlib import Path
+
+import pytest
+
+from splitbrain.checkers.budget import Budget
+from splitbrain.checkers.linearizability.calls import normalise
+from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.fast import banks
+from splitbrain.checkers.linearizability.search import optimistic
+from splitbrain.checkers.models import BUILT_IN
+from splitbrain.checkers.verifier import verify
+from splitbrain.histories import build_history
+
+BENCHMARKS = Path(__file__).parents[4] / "benchmarks"
+history_of = runpy.run_path(str(BENCHMARKS / "made_up_stores.py"))["history_of"]
+Texts = runpy.run_path(str(BENCHMARKS / "own_model.py"))["Texts"]
+MODELS = {model.name: model for model in BUILT_IN}
+
+
+def proved(model, lines):
+    """Return the verified result of a check, and its work."""
+    history, budget = build_history(lines), Budget(configurations=2_000_000)
+    result = check_linearizable(history, MODELS[model], budget=budget)
+    assert verify(result.certificate, history).holds is True
+    return result, budget.spent
+
+
+def test_the_permutations_of_slow_appends_do_not_hide_an_earlier_mistake():
+    events = [(0, "invoke", "append", "a"), (1, "invoke", "append", "b")]
+    events += [(0, "ok", "append", "a"), (1, "ok", "append", "b")]
+    events += [(slow, "invoke", "append", str(slow)) for slow in range(2, 10)]
+    events += [(0, "invoke", "get", None), (0, "ok", "get", "ba")]
+    events += [(slow, "ok", "append", str(slow)) for slow in range(2, 10)]
+    history = build_history(
+        dict(zip(("process", "type", "f", "value"), each, strict=True)) for each in events
+    )
+    columns = normalise(history, Texts(), "", keyed=False)
+    search = optimistic.OptimisticSearch(optimistic.problem_of(columns.keys[0], columns.kinds, Texts(), ""))
+    assert search.run(Budget(), patience=20_000)[:3] == [1, 0, 10]  # the slow ones have 109,600 orders
+
+
+@pytest.fixture
+def _soon_suspicious(monkeypatch):
+    for module in (optimistic, banks):
+        monkeypatch.setattr(module, "SUSPICION_STEPS", 2_000)
+
+
+@pytest.mark.usefixtures("_soon_suspicious")
+@pytest.mark.parametrize("model", ["bank", pytest.param("versioned-register", marks=pytest.mark.slow)])
+def test_a_store_that_stands_still_is_refuted_before_the_optimistic_search_gives_up(model):
+    result, work = proved(model, history_of(model, 1_500, 0.04, broken=True, clients=4))
+    assert result.valid is False
+    assert work < 100_000
+
+
+@pytest.mark.parametrize("model", ["bank", "multi-register"])
+def test_the_optimistic_search_goes_on_after_a_false_suspicion(model, monkeypatch):
+    lines = history_of(model, 600, 0.08, clients=4)
+    unpaused, work = proved(model, lines)
+    for module in (optimistic, banks):
+        monkeypatch.setattr(module, "SUSPICION_STEPS", 1)
+    paused, same_work = proved(model, lines)
+    assert (paused.valid, paused.certificate, same_work) == (True, unpaused.certificate, work)
+
+
+def test_transactions_get_one_optimistic_search(monkeypatch):
+    begun, problem_of = [], optimistic.problem_of
+    monkeypatch.setattr(optimistic, "problem_of", lambda *key: begun.append(key) or problem_of(*key))
+    monkeypatch.setattr(optimistic, "PATIENCE_STEPS", 0)
+    assert proved("multi-register", history_of("multi-register", 60, clients=3))[0].valid is True
+    assert len(begun) == 1
