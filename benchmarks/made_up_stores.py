@@ -427,9 +427,10 @@ class JepsenTest(Store):
             return FAIL if self.held.setdefault(line["key"], value) != value else {}
         if "read" not in f:
             self.held[value if f == "write" else len(self.held)] = line["time"]
-        rows = [{"val": place, "sts": time} for place, time in enumerate(self.held.values())]
         if f in ("write", "add"):
-            return {"value": rows[-1]} if f == "add" else {}
+            return {"value": {"val": len(self.held) - 1, "sts": line["time"]}} if f == "add" else {}
+        if self.test == "monotonic-rows":
+            return {"value": [{"val": place, "sts": time} for place, time in enumerate(self.held.values())]}
         if f == "read" and self.test == "strong-read":
             return {} if value in self.held else FAIL
         results = {
@@ -438,7 +439,6 @@ class JepsenTest(Store):
                 [f"{value}_{part}" if value in self.held else None for part in (1, 0)],
             ],
             "dirty-reads": [*self.held][-1:] * 3 or [-1] * 3,
-            "monotonic-rows": rows,
             "monotonic-keys": {"0": len(self.held)},
             "monotonic-reads": len(self.held) if f == "read" else None,
         }
