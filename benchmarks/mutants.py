@@ -52,6 +52,7 @@ AREAS = {
         (
             "linearizability/fast/test_hard_cases.py",
             "linearizability/search/test_hard_cases.py",
+            "oracles/test_stored_cases.py",
             "linearizability/fast",
             "differential",
         ),
