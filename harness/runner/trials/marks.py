@@ -7,7 +7,7 @@ message point may therefore count only the messages with a mark. From the surest
     reply-names-key     the reply has, as when a poll fetches the trial's job
     reply-has-data      the reply is not empty, and names no other trial
     request-names-id    the request has a small number that the trial was just given, such as a serial ID
-    request-is-new      no earlier request with this label had these values
+    request-is-new      no request with this label had these values before the trial
     follows-operation   its node has taken part in the trial
 
 The last three are guesses, and are only made of requests that may write. A request that seems to belong to
@@ -54,10 +54,13 @@ class Marker:
         self._first_used: dict[MessagePoint, dict[bytes, int | None]] = defaultdict(dict)
         """For each kind of request, the trial in which each number was first used."""
         self._digests: set[int] = set()
+        self._new_digests: set[int] = set()
+        """Those first seen in the present trial. Its operation may send one request twice."""
 
     def work_for(self, trial: int | None) -> None:
         """Begin anew, for a trial or for none."""
         self._trial, self._taking_part, self._given = trial, set(), set()
+        self._new_digests = set()
 
     def mark_request(
         self, message: Message, request: Request, owner: int | None, server: str, previous: Message | None
@@ -92,8 +95,11 @@ class Marker:
         fresh = {number for number in numbers if first_used.setdefault(number, self._trial) == self._trial}
         if not fresh.isdisjoint(self._given):
             marks.append(REQUEST_NAMES_ID)
-        if (digest := hash((message.kind, values))) not in self._digests:
+        digest = hash((message.kind, values))
+        if digest not in self._digests or digest in self._new_digests:
             self._digests.add(digest)
+            if self._trial is not None:
+                self._new_digests.add(digest)
             marks.append(REQUEST_IS_NEW)
         if message.node in self._taking_part:
             marks.append(FOLLOWS_OPERATION)

@@ -118,8 +118,8 @@ class OperationRun:
 def guessed_steps(runs: Sequence[OperationRun]) -> dict[MessagePoint, list[MessagePoint]]:
     """Return, by kind, the points for writes that also come at rest, and that most of these runs may cause.
 
-    Each kind is picked out by the best mark that it has. By the weakest only its first message is, since a
-    periodic task goes on sending more.
+    Each kind is picked out by the best mark that it has. In the background, the weakest picks out only the
+    first message, since a periodic task goes on sending more.
     """
     seen: dict[tuple[MessagePoint, Mark], Counter[MessagePoint]] = defaultdict(Counter)
     for run in runs:
@@ -131,8 +131,8 @@ def guessed_steps(runs: Sequence[OperationRun]) -> dict[MessagePoint, list[Messa
             if is_candidate and not message.names_key and run.polling.has(message.kind):
                 for mark in GUESSES:
                     if mark in by_mark and run.polling.tells_apart(message.kind, mark):
-                        point = by_mark[mark]
-                        points.add(replace(point, occurrence=1) if mark == FOLLOWS_OPERATION else point)
+                        only_first = mark == FOLLOWS_OPERATION and not run.may_await(message)
+                        points.add(replace(by_mark[mark], occurrence=1) if only_first else by_mark[mark])
         for point in sorted(points, key=str):
             assert point.only is not None
             seen[point.kind, point.only][point] += 1

@@ -109,6 +109,9 @@ class Lessons:
             for run in self._runs(name, Purpose.OWN_KEY):
                 own = self._steps_of(run)
                 only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
+                # A timer's request may have come, or a usual one may be picked out by another mark.
+                if not all(_news(own, steps) for steps in fresh) and not self._has_new_result(run):
+                    continue
                 writes_more = any(own[point] for point in only_there) and self._has_new_result(run)
                 if only_there and (len(own) > max(map(len, fresh)) or writes_more):
                     missing[name] = only_there

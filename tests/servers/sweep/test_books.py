@@ -318,3 +318,13 @@ def test_a_lost_reply_after_an_earlier_retry_is_tried_again_on_a_fresh_cluster(l
     ]
     second.attempts = retries
     assert learned.sweep.may_share_a_run(first, second) == (not retries)
+
+
+@pytest.mark.parametrize("member", ["x{calls}", "all"])
+def test_a_timers_write_that_an_operation_sends_twice_is_two_steps(learn, member):
+    def program(wire, f, key):
+        for _ in range(2):
+            wire.ask(f"SADD done {member.format(calls=wire.calls[f])}")
+
+    learned = learn(program, lambda wire: wire.ask("SADD done all"))
+    assert "app > redis: SADD done #2" in {step for _, step, _ in learned.steps}
