@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..verdict import KINDS, kind_in_words
-from .measurements import measurement_lines, sensitivity_lines
 from .sanity_checks import availability_limit, observed_text
 from .text import GAP, colours_wanted, number, plural, shorten, terminal_width, wrap
 
@@ -46,10 +45,12 @@ def render_verdict(
     width = terminal_width() if width is None else width
     head = headline(verdict if verbose else _with_first_reason(verdict), width, colour=colour)
     tested = [*what_was_tested(verdict, width, verbose=verbose), *limits(verdict, width, verbose=verbose)]
-    after = [
-        list(measurement_lines(verdict.get("measurements") or {}, width)) if verbose else [],
-        list(_commands(verdict)),
-    ]
+    measured: list[str] = []
+    if verbose:
+        from .measurements import measurement_lines  # noqa: PLC0415 - a plain check starts sooner without it
+
+        measured += measurement_lines(verdict.get("measurements") or {}, width)
+    after = [measured, list(_commands(verdict))]
     violations, context = verdict.get("violations") or (), verdict.get("context")
     if not violations:
         return joined([[*head, *indented(tested)], *after])
@@ -250,6 +251,8 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
     score = verdict.get("sensitivity")
     asked = verbose or "file" in verdict
     if score and (asked or (verdict["valid"] is True and (score["share"] or 0.0) < LOW_SENSITIVITY_SHARE)):
+        from .measurements import sensitivity_lines  # noqa: PLC0415 - a plain check starts sooner without it
+
         yield from sensitivity_lines(score, width, details=asked)
     for remark in verdict.get("remarks", ()):
         yield from wrap(str(remark), width, "remark: ", GAP)
