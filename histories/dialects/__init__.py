@@ -9,7 +9,7 @@ follows the reading and guesses nothing.
     vocabulary.py      what names and words suggest
     guess.py           `Guess`: a reading in the making, begun with what the user has stated
     guess_frame.py     1. which records are operations; their function, client and times (guess_times.py)
-    guess_values.py    2. argument, result and key (guess_keys.py)
+    guess_values.py    2. argument, result and key (guess_arguments.py, guess_results.py, guess_keys.py)
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
     questions.py       4. other readings that fit the data; effects.py has their evidence
     stated.py          what the user has stated, and the log lacks

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from . import vocabulary
 from .effects import token
 from .guess_flags import NO, YES, read_count, read_flag
-from .guess_values import written_values
+from .guess_results import written_values
 from .reading import ANY, SKIP, Alternative, Choice, Question
 from .records import is_empty
 from .vocabulary import COUNT, ERROR, FLAGS, STATUS

@@ -1,0 +1,231 @@
+"""Finds the fields that each function is given: by their names, or else by what reads return later."""
+
+from __future__ import annotations
+
+from itertools import product
+from typing import TYPE_CHECKING, Any
+
+from ..keys import is_transaction
+from . import vocabulary
+from .effects import token, tokens
+from .reading import PUT_IF_ABSENT, Alternative, Choice, Question
+from .records import is_empty
+from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RESULT, TRANSFER, VALUE, WRITES
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .guess import Call, Guess
+
+MIN_MATCHES = 3
+"""So many different values must be both written and read before fields without a telling name are taken."""
+
+
+def has_role(guess: Guess, role: str, function: str) -> bool:
+    """Return whether a function uses a field with this role."""
+    look = guess.answered if role == "result" else guess.asked
+    paths = guess.reading.fields(role, function)
+    return any(each is not None for path in paths for each in look(path, guess.calls[function]))
+
+
+def is_envelope(guess: Guess, path: str) -> bool:
+    """Return whether a field is a request or an answer with fields of its own, and not a value."""
+    inner = [each for each in guess.table.paths if each.startswith(f"{path}.")]
+    if any(guess.reading.role(each) is not None for each in inner):
+        return True
+    hints = (KEY, VALUE, RESULT, vocabulary.ERROR, vocabulary.STATUS, *vocabulary.FLAGS.values())
+    return any(hint.fits(each) for each in inner if not guess.is_sealed(each) for hint in hints)
+
+
+def value_fields(guess: Guess, function: str) -> list[str]:
+    """Return the fields that are named like an argument, the likeliest first."""
+    if "value" in guess.mapped:
+        return guess.mapped["value"]
+    named = guess.of_requests(filter(VALUE.fits, guess.free(VALUE, function)))
+    others = (EXPECTED, vocabulary.FLAGS["found"])
+    named = [path for path in named if not any(hint.fits(path) for hint in others)]
+    return [path for path in named if not is_envelope(guess, path)]
+
+
+def guess_arguments(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+    """Assign the fields whose names say that they are a function's arguments."""
+    kind = vocabulary.kind_of(function)
+
+    def is_set(path: str) -> bool:
+        return not all(map(is_empty, guess.asked(path, calls)))
+
+    def is_there(path: str) -> bool:
+        return any(each is not None for each in guess.asked(path, calls))
+
+    if kind == "cas" and function != PUT_IF_ABSENT:
+        _guess_comparison(guess, function, calls)
+    if has_role(guess, "argument", function):
+        return
+    named = value_fields(guess, function)
+    if kind == "read":  # in a whole operation, its value is more likely what it returned
+        is_asked = guess.has_events or any(vocabulary.side(path) == "request" for path in named)
+        chosen = guess.first(named, lambda path: is_asked and VALUE.exactly(path) and is_set(path))
+    elif function == "txn" and not any(map(is_set, named)):
+        free = guess.of_requests(guess.free(None, function))
+        chosen = guess.first(free, lambda path: all(map(is_transaction, guess.asked(path, calls))))
+    elif function == "transfer" and not any(VALUE.exactly(path) and is_set(path) for path in named):
+        chosen = [path for path in guess.of_requests(guess.free(None, function)) if TRANSFER.exactly(path)]
+    else:
+        named = named if kind in WRITES or "value" in guess.mapped else list(filter(VALUE.exactly, named))
+        chosen = guess.first(named, is_set) or guess.first(named, is_there)
+        _refuse_twins(guess, chosen, named)
+    guess.assign(chosen, "argument", function)
+    for path in chosen:
+        if f"{path}.0" in guess.table.paths:
+            _open_arguments(guess, path, function, calls)
+
+
+def _open_arguments(guess: Guess, path: str, function: str, calls: Sequence[Call]) -> None:
+    """Give the elements of a list of arguments their own roles, unless the list is one value."""
+    is_single = all(not isinstance(each, list) or len(each) == 1 for each in guess.asked(path, calls))
+    if _begins_with_key(guess, path):
+        del guess.reading.roles[path][function]
+        _split_arguments(guess, path, function, calls)
+    elif is_single and vocabulary.last_name(path) == "args":
+        del guess.reading.roles[path][function]
+        guess.assign([f"{path}.0"], "argument", function)
+
+
+def _refuse_twins(guess: Guess, chosen: Sequence[str], named: Sequence[str]) -> None:
+    """Don't choose between two fields such as `value` and `Value`."""
+    for one, other in product(chosen, named):
+        if one != other and vocabulary.plain(one) == vocabulary.plain(other):
+            guess.problems.append((0, f"both {one} and {other} could be the value: use --map value=FIELD"))
+
+
+def _begins_with_key(guess: Guess, path: str) -> bool:
+    """Return whether a list of arguments begins with the key, which is all that a read is given."""
+    lists = guess.asked(path, guess.of_kind("read"))
+    is_free = guess.reading.fields("key") in ([], [f"{path}.0"])
+    return is_free and bool(lists) and all(isinstance(each, list) and len(each) == 1 for each in lists)
+
+
+def _split_arguments(guess: Guess, path: str, function: str, calls: Sequence[Call]) -> None:
+    guess.assign([f"{path}.0"], "key")
+    rest = [
+        f"{path}.{place}" for place in range(1, max(len(each or ()) for each in guess.asked(path, calls)))
+    ]
+    if vocabulary.kind_of(function) == "cas" and len(rest) == 2:
+        guess.assign([rest.pop(0)], "expected", function)
+    guess.assign(rest, "argument", function)
+
+
+def _guess_comparison(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+    """Find the two arguments of a cas, unless its value is a pair."""
+    if any(
+        isinstance(each, list | dict)
+        for path in value_fields(guess, function)[:1]
+        for each in guess.asked(path, calls)
+    ):
+        return
+    own = [
+        path
+        for path in guess.of_requests(guess.free(None, function))
+        if not guess.table.holds_only_objects(path)
+    ]
+    own = [path for path in own if not all(each is None for each in guess.asked(path, calls))]
+    if not guess.reading.fields("expected", function):
+        named = [path for path in sorted(own, key=EXPECTED.rank) if EXPECTED.fits(path)]
+        is_other = (vocabulary.VERSION, vocabulary.FLAGS["applied"])
+        named = [
+            path for path in named if not any(hint.parts & set(vocabulary.parts(path)) for hint in is_other)
+        ]
+        guess.assign(named[:1] or _expected_by_data(guess, own, calls), "expected", function)
+    if guess.reading.fields("expected", function) and not has_role(guess, "argument", function):
+        own = [path for path in own if guess.is_free(path, function)]
+        values = [
+            path for path in value_fields(guess, function) if not all(map(is_empty, guess.asked(path, calls)))
+        ]
+        guess.assign((list(filter(NEW.fits, own)) or values)[:1], "argument", function)
+
+
+def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Call]) -> list[str]:
+    """Return the field that only a cas uses, and that holds what other calls wrote."""
+    others = guess.of_kind("write", "read", "delete")
+    own = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
+    written = {token(each) for path in guess.free() for each in guess.asked(path, guess.of_kind("write"))}
+    counts = {path: len(tokens(guess.asked(path, calls)) & written) for path in own}
+    ranked = sorted(counts.values(), reverse=True)
+    return [max(counts, key=counts.__getitem__)] if ranked and ranked[0] > [*ranked, 0][1] else []
+
+
+def match_writes_with_reads(guess: Guess) -> None:
+    """Find the argument of the writes that have none: the field whose values reads return."""
+    for function, calls in guess.calls.items():
+        if vocabulary.kind_of(function) in ("write", "insert") and not has_role(guess, "argument", function):
+            only_null = [path for path in value_fields(guess, function) if VALUE.exactly(path)][:1]
+            guess.assign(_read_later(guess, function, calls) or only_null, "argument", function)
+    reads, writes = guess.of_kind("read"), guess.of_kind("write")
+    for function, calls in guess.calls.items():
+        if vocabulary.kind_of(function) == "cas" and not has_role(guess, "argument", function):
+            given = [path for path in may_be_arguments(guess, function) if tokens(guess.asked(path, calls))]
+            shared = [path for path in given if writes and guess.reading.role(path, writes[0].function)]
+            own = [path for path in given if not tokens(guess.asked(path, [*reads, *writes]))]
+            guess.assign(shared[:1] or (own if len(own) == 1 else []), "argument", function)
+
+
+def may_be_arguments(guess: Guess, function: str) -> list[str]:
+    """Return the fields of requests that have no role yet, and whose names suggest no other."""
+    others = [BOOKKEEPING, KEY_SPACE, vocabulary.STATUS, vocabulary.ERROR]
+    if vocabulary.plain(function) not in ("enqueue", "push"):  # an item is no key there
+        others.append(LIKE_KEY)
+    free = [path for path in guess.free(None, function) if not guess.table.holds_only_objects(path)]
+    return guess.of_requests([path for path in free if not any(hint.fits(path) for hint in others)])
+
+
+def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
+    """Return the field of some writes whose values reads return best, and ask about its rivals."""
+    reads = guess.of_kind("read")
+    first_given = {path: _first_given(guess, path, calls) for path in may_be_arguments(guess, function)}
+    scores: dict[str, tuple[int, int, int]] = {}
+    for result in guess.of_answers(guess.free()):
+        if guess.has_events and tokens(guess.asked(result, reads)):
+            continue  # a read is given its key, and not its result
+        returned = _first_returned(guess, result, reads)
+        for argument, given in first_given.items():
+            shared = given.keys() & returned.keys()
+            needed = MIN_MATCHES if argument == result and not LIKE_KEY.fits(result) else 1
+            is_enough = len(shared) >= needed and 3 * len(shared) >= len(returned)
+            if is_enough and (
+                RESULT.fits(result) or argument == result or not tokens(guess.asked(argument, reads))
+            ):
+                # A key is in reads and writes too, but may be read before it is written.
+                matches = sum(given[each] <= returned[each] for each in shared)
+                # A latency is in both too, but few of its values are.
+                agreement = round(3 * matches / len(returned)) * matches
+                # The number of a client is in both too, but also in deletes, which have no value.
+                is_in_deletes = bool(tokens(guess.asked(argument, guess.of_kind("delete"))))
+                score = (RESULT.fits(result), not is_in_deletes, agreement)
+                scores[argument] = max(scores.get(argument, score), score)
+    # Of two that fit alike, the value is the one that differs more often.
+    ranked = sorted(scores, key=lambda path: (scores[path], len(first_given[path])), reverse=True)
+    for other in ranked[1:]:
+        if len(first_given[other]) > len(first_given[ranked[0]]):
+            name, chosen = guess.table.short_name(other), guess.table.short_name(ranked[0])
+            choice = Choice(fields=(("value", name),))
+            alternative = Alternative(f"{name} is the value", choice, only_excuses=True)
+            guess.questions.append(Question(ranked[0], Choice(fields=(("value", chosen),)), (alternative,)))
+    return ranked[:1]
+
+
+def _first_given(guess: Guess, path: str, writes: Sequence[Call]) -> dict[Any, float]:
+    """Return for each value in a field when the first write with it began."""
+    return _earliest(guess.asked(path, writes), [call.start for call in writes])
+
+
+def _first_returned(guess: Guess, path: str, reads: Sequence[Call]) -> dict[Any, float]:
+    """Return for each value in a field when the first read with it ended."""
+    return _earliest(guess.answered(path, reads), [call.end for call in reads])
+
+
+def _earliest(values: Sequence[Any], times: Sequence[float]) -> dict[Any, float]:
+    earliest: dict[Any, float] = {}
+    for value, time in zip(values, times, strict=True):
+        for each in tokens([value]):
+            earliest[each] = min(time, earliest.get(each, time))
+    return earliest
