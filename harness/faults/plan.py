@@ -136,7 +136,9 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     def _check_limits(self) -> None:
         trials = self.trials or ()
         at_messages = [fault for trial in trials for fault in trial.faults]
-        waits = sum(fault.seconds for fault in at_messages) + sum(trial.rest for trial in trials)
+        waits = sum(fault.seconds for fault in at_messages) + sum(
+            trial.rest + trial.delay for trial in trials
+        )
         for limit, found in (
             (FAULTS, len(self.faults) + len(at_messages)),
             (TRIALS, len(trials)),

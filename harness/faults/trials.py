@@ -128,6 +128,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
     If it also `settles`, it waits likewise after each call `before` it, and at its end.
     `takes` is how many seconds the operation or the rival needs at most when nothing holds it up.
+    `delay` is how many seconds after the start of a hold the rival begins.
     """
 
     before: tuple[Call, ...] = ()
@@ -140,6 +141,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     settles: bool = False
     rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
     takes: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
+    delay: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
 
     def __post_init__(self) -> None:
         if any(fault.fault in HOLDS for fault in self.faults[1:]):
@@ -157,7 +159,8 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
         """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
         # The operation may run until it is overdue, then wait as long for its rival, and then go on.
         running = 3 * self.overdue_after
-        return sum(fault.seconds for fault in self.faults) + self.rest + running + 2 * RIVAL_SECONDS
+        stalls = sum(fault.seconds for fault in self.faults)
+        return stalls + self.delay + self.rest + running + 2 * RIVAL_SECONDS
 
     @property
     def calls(self) -> list[Call]:

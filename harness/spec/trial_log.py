@@ -106,6 +106,8 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     """Whether the operation sent the same request and ended, while the struck one was still stopped."""
     rival_waited: bool = False
     """Whether the held message went on before the rival had ended, since that seemed to wait for it."""
+    rival_outcome: str = ""
+    """How the rival of a held message ended."""
     is_unfinished: bool = False
     """Whether its job had not ended. The run then goes on to its drain."""
     passed: bool = False

@@ -51,7 +51,6 @@ if TYPE_CHECKING:
 
 ANSWERED = ("ok", "fail")
 RETRY_SECONDS = 0.05
-RIVAL_RETRY_SECONDS = 0.5
 MAX_RESULT_CHARACTERS = 200
 
 
@@ -206,6 +205,7 @@ class _Trials:
         if trial.rival is None:
             stage.release(held)
             return
+        stage.pause(trial.delay)
         traffic.turn_to("rival")
         rival = stage.begin(trial.rival, RIVAL)
         stage.wait(lambda: rival.done, trial.overdue_after)
@@ -215,17 +215,13 @@ class _Trials:
                 "give the program longer timeouts"
             )
         stage.wait(lambda: rival.done or is_blocked(record.messages, stage.now()), RIVAL_SECONDS)
-        if rival.outcome == "info" and trial.rival.value is None and held.fault.fault != STALL:
-            # A rival that is turned away with an error has not raced. Its user would try again.
-            stage.pause(RIVAL_RETRY_SECONDS)
-            rival = stage.begin(trial.rival, RIVAL)
-            stage.wait(lambda: rival.done, trial.overdue_after + RIVAL_RETRY_SECONDS)
         record.rival_waited = not rival.done
         if rival.done and trial.listens:
             self._quiet.wait(record.messages)
         traffic.turn_to("operation" if rival.done else "either")
         stage.release(held)
-        if stage.finish(rival) == "info" and all(message.side != "rival" for message in record.messages):
+        record.rival_outcome = stage.finish(rival)
+        if record.rival_outcome == "info" and all(message.side != "rival" for message in record.messages):
             record.unjudged = f"the rival {trial.rival.f} never reached the system"
 
     # Step 4

@@ -8,8 +8,9 @@ SoCC 2021) the calls between services. This package does both for unmodified pro
     grid.py           the experiments and their results, which are kept so that a sweep can resume
     messages.py       the steps of an application: its requests; calls.py finds its operations
       lessons.py        the trials without faults; with declared.py
-      scenarios.py      the steps and rivals that those show; with operation_runs.py
-      message_faults.py the faults at each step
-      books.py          why each other message is no step; accounts.py words that, and balance.py checks it
+      scenarios.py      the steps and rivals that those show; with operation_runs.py and novelty.py
+      message_faults.py the faults at each step; races.py tells whether their rivals got in
+      books.py          why each other message is no step; with beats.py and leftovers.py
+      accounts.py       the books in words; balance.py checks their sums
     crash_points.py   the steps of a store: its calls on the disk
 """

@@ -8,7 +8,7 @@ from splitbrain.checkers.values import listed
 
 from ...runner.trials.labels.connection import PROTOCOLS
 from .books import DOUBTS, IN_BYTES, MEANINGS, Books, Entry, Reason
-from .scenarios import WRITE_ROUNDS
+from .novelty import WRITE_ROUNDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -63,8 +63,8 @@ def doubts_of(books: Books) -> Iterator[str]:
             )
         elif entry.reason is Reason.AMBIGUOUS:
             yield (
-                f"{message} may write. Both an operation and a periodic task send it, and nothing tells "
-                f"them apart. {ADVICE_ON_TIMERS}"
+                f"{message} may write. Both an operation and a periodic task seem to send it, and nothing "
+                f"tells them apart. {ADVICE_ON_TIMERS}"
             )
         elif entry.reason is Reason.LONG_LOOP:
             yield (

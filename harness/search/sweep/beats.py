@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
-from ...faults.trials import FOLLOWS_OPERATION
+from ...faults.trials import FOLLOWS_OPERATION, NAMES_OTHER_KEY
 from .lessons import THOROUGH_REST_SECONDS, Purpose
 
 if TYPE_CHECKING:
@@ -58,6 +58,10 @@ class Timers:
             by_kind[message.kind].append(message)
         self._beats = {kind: _beat_of(messages) for kind, messages in by_kind.items()}
         self._runs = [run for run in runs if run.purpose is not Purpose.FIRST]
+        self.too_frequent: set[MessagePoint] = set()
+        """Requests that a long rest did not have, and that recur sooner. No timer of the cluster does so."""
+        if any(run.script.rest for run in runs):
+            self.too_frequent = _soon_again(self._runs).difference(self._beats)
 
     def is_only_periodic(self, kind: MessagePoint) -> bool:
         """Return whether the timing shows that all such requests that name no key come from a timer."""
@@ -68,20 +72,11 @@ class Timers:
 
     def unexplained(self, scenarios: Sequence[Scenario]) -> Iterator[Message]:
         """Yield the crowded writes: an operation sends some of them, and no trial can pick those out."""
-        steps = [(scenario, step) for scenario in scenarios for step in scenario.steps]
-        marked = {step.kind for _, step in steps if step.only != FOLLOWS_OPERATION}
-        # If the operation waits for its message, a trial notices when it has stopped another.
-        awaited = {(one.script.operation, step.kind) for one, step in steps if step.kind in one.awaited}
-        for kind in self._beats.keys() - marked:
-            writes = [
-                message
-                for run, message in self._keyless(kind)
-                if message.may_write
-                if not (run.may_await(message) and (run.script.operation, kind) in awaited)
-            ]
+        for kind, beat in self._beats.items():
+            writes = [message for run in self._runs for message in _beside_steps(run, kind, scenarios)]
             crowds = [
                 crowd
-                for crowd in self._beats[kind].crowds(writes)
+                for crowd in beat.crowds(writes)
                 if any(FOLLOWS_OPERATION in message.marks for message in crowd)
             ]
             if len(crowds) >= MIN_CROWDS:
@@ -92,6 +87,39 @@ class Timers:
             for message in run.record.messages:
                 if message.kind == kind and not message.names_key:
                     yield run, message
+
+
+def _beside_steps(run: OperationRun, kind: MessagePoint, scenarios: Sequence[Scenario]) -> list[Message]:
+    """Return the writes of one kind that name no key, and that the steps of a run's operation leave over."""
+    own = [scenario for scenario in scenarios if scenario.script.operation == run.script.operation]
+    steps = {step for scenario in own for step in scenario.steps if step.kind == kind}
+    marked = {step for step in steps if step.only != FOLLOWS_OPERATION}
+    if not marked.issubset(chain.from_iterable(run.selecting)):
+        return []  # any of them may be a step that lacks its mark this time
+    # If the operation waits for its message, a trial notices when it has stopped another.
+    is_checked = steps != marked and any(kind in scenario.awaited for scenario in own)
+    is_background_step = any(kind in scenario.background for scenario in scenarios)
+    return [
+        message
+        for points, message in zip(run.selecting, run.messages, strict=True)
+        if message.kind == kind and message.may_write and not message.names_key
+        if marked.isdisjoint(points) and NAMES_OTHER_KEY not in message.marks
+        if not (is_checked and run.may_await(message))
+        if not (is_background_step and run.may_be_left_over(message))
+    ]
+
+
+def _soon_again(runs: Sequence[OperationRun]) -> set[MessagePoint]:
+    """Return the requests that one node sent in two runs, sooner after each other than a slow timer does."""
+    latest: dict[tuple[str, MessagePoint], int] = {}
+    kinds = set()
+    for run in runs:
+        sent = {(message.node, message.kind): message.sent for message in run.record.messages}
+        pauses = {name: sent[name] - latest[name] for name in sent.keys() & latest.keys()}
+        # A tick that two runs share is one tick.
+        kinds |= {kind for (_, kind), pause in pauses.items() if SHORTEST_BEAT_NS < pause < UNKNOWN_BEAT_NS}
+        latest |= sent
+    return kinds
 
 
 def _beat_of(at_rest: Sequence[Message]) -> Beat:

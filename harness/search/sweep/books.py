@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...faults.trials import NAMES_OTHER_KEY
 from ...spec.trial_log import UnreadLink
 from .lessons import Purpose
-from .scenarios import WRITE_ROUNDS
+from .novelty import WRITE_ROUNDS
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -53,7 +53,7 @@ MEANINGS = {
     Reason.UNREAD: "Unreadable traffic during an operation",
     Reason.STEP: "Steps",
     Reason.NO_FAULT: "Steps at which none of the chosen faults can strike",
-    Reason.REPEAT: "Repetitions of a step, in a later round or outside its operation",
+    Reason.REPEAT: "Repetitions of a step: later rounds of a read, and the requests of other calls",
     Reason.READ: "Rare requests that changed nothing",
     Reason.POLL: "Polls, which also come at rest and changed nothing",
     Reason.PERIODIC: "Possible writes that also come at rest, with no sign of an operation",
@@ -122,7 +122,7 @@ class _Sorter:
         scenarios: Sequence[Scenario],
         tried: Collection[tuple[str, MessagePoint]],
     ) -> None:
-        self._polling, self._tried = lessons.polling, tried
+        self._lessons, self._polling, self._tried = lessons, lessons.polling, tried
         # The start of the cluster lasts until it has been heard at rest.
         self._began = next(run.record.began for run in lessons.runs if run.purpose is not Purpose.FIRST)
         self._ended = log.trials[-1].ended
@@ -132,6 +132,7 @@ class _Sorter:
             own = self._steps[scenario.script.operation]
             own |= {point: writes or own.get(point, False) for point, writes in scenario.steps.items()}
         self._kinds = {point.kind for scenario in scenarios for point in scenario.steps}
+        self._background = {kind for scenario in scenarios for kind in scenario.background}
         self._ambiguous = {id(message) for message in lessons.timers.unexplained(scenarios)}
 
     def reason_for(self, message: Message, points: Collection[MessagePoint], run: OperationRun) -> Reason:
@@ -144,24 +145,22 @@ class _Sorter:
             return Reason.STEP if is_tried else Reason.NO_FAULT
         if not message.may_write:
             return self._reason_for_read(message)
-        if any(step.kind == message.kind for step in steps):
-            is_long = run.purpose is Purpose.ALONE and any(
-                step.kind == message.kind and step.occurrence == WRITE_ROUNDS for step in steps
-            )
-            return Reason.LONG_LOOP if is_long else Reason.REPEAT
-        return self._reason_for_other_write(message, run)
+        return self._reason_for_write(message, run, steps)
 
-    def _reason_for_other_write(self, message: Message, run: OperationRun) -> Reason:
-        """Sort a possible write of a kind that is no step of its operation."""
-        # Only what a service sends while it serves this operation is surely not left over from another.
-        may_be_left_over = message.asker in run.workers or message.sent > run.record.completed
-        if message.kind in self._kinds and may_be_left_over:
-            return Reason.REPEAT
+    def _reason_for_write(self, message: Message, run: OperationRun, steps: set[MessagePoint]) -> Reason:
+        """Sort a possible write at which none of its operation's `steps` aims. Their label is no excuse."""
+        if message.side == "later" and message.kind in self._kinds:
+            return Reason.REPEAT  # it is of the call that followed
+        if message.kind in self._background and run.may_be_left_over(message):
+            return Reason.REPEAT  # `leftovers.py` counts these
         if self._polling.has(message.kind) and not message.names_key:
-            return Reason.PERIODIC
-        if NAMES_OTHER_KEY in message.marks or run.is_caused(message):
-            return Reason.UNSWEPT
-        return Reason.OUTSIDE if run.purpose is Purpose.FIRST else Reason.UNRELATED
+            return Reason.PERIODIC  # their timing has not made them ambiguous
+        if NAMES_OTHER_KEY not in message.marks and not self._lessons.is_caused(message, run):
+            return Reason.OUTSIDE if run.purpose is Purpose.FIRST else Reason.UNRELATED
+        rounds = _rounds_swept(steps, message.kind)
+        if run.round_of(message) <= rounds:
+            return Reason.REPEAT  # it is a step with another mark, or a second node does the same work
+        return Reason.LONG_LOOP if rounds >= WRITE_ROUNDS else Reason.UNSWEPT
 
     def reason_between(self, message: Message) -> Reason:
         """Sort a message that came while no operation was followed."""
@@ -184,3 +183,13 @@ class _Sorter:
 def _that_cover(steps: Mapping[MessagePoint, bool], message: Message) -> set[MessagePoint]:
     """A step at which nothing was written says nothing about a message that writes."""
     return {point for point, writes in steps.items() if writes or not message.may_write}
+
+
+def _rounds_swept(steps: Collection[MessagePoint], kind: MessagePoint) -> int:
+    """Return how many messages of a kind the steps reach. Those with another trial's key count apart."""
+    last = {False: 0, True: 0}
+    for step in steps:
+        if step.kind == kind:
+            is_apart = step.only == NAMES_OTHER_KEY
+            last[is_apart] = max(last[is_apart], step.occurrence)
+    return sum(last.values())

@@ -83,6 +83,10 @@ class Experiment(Struct, kw_only=True, eq=False):
     """Why it was not judged."""
     run: str | None = None
     attempts: int = 0
+    was_turned_away: bool = False
+    """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
+    rival_failed: bool = False
+    """Whether it passed with a rival that failed, although that never does without faults."""
     was_alone: bool = False
     """Whether its result is from a fresh cluster that had no other fault."""
 

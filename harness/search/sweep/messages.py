@@ -23,9 +23,11 @@ from .beats import Timers
 from .books import Books, Entry, Reason, books_of
 from .calls import calls_of
 from .declared import read_declared
+from .leftovers import leftovers_add_up
 from .lessons import Exercise, exercises
 from .message_faults import MessageFaults, script_of
 from .pace import Pace
+from .races import LATE_RIVAL_SECONDS, Races, doubts_on_rivals, remarks_on_rivals
 from .scenarios import Lessons, Scenario
 from .steps import Observed, Steps
 
@@ -76,7 +78,7 @@ class MessageSteps(Steps):
         self._learned: list[Experiment] = []
         self._owed: dict[str, set[MessagePoint]] = {}
         """The steps for whose sake fresh keys were given up."""
-        self._polling, self._timers, self._pace = Polling(()), Timers(), Pace()
+        self._polling, self._timers, self._pace, self._races = Polling(()), Timers(), Pace(), Races()
         self._usual: set[MessagePoint] = set()
         self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
         self._recovery_kinds: set[MessagePoint] = set()
@@ -161,8 +163,12 @@ class MessageSteps(Steps):
         books = books_of(log, lessons, every, tried)
         self._timers, self._pace = lessons.timers, Pace(lessons.runs, has_jobs=self._has_jobs)
         is_unexplained = any(entry.reason in UNEXPLAINED for entry in books)
+        if not self._has_jobs:  # each of those is waited for
+            on_fresh_keys = (own[0] for own in scenarios.values())
+            is_unexplained |= not leftovers_add_up(log, lessons, on_fresh_keys)
         if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
             return False
+        self._races = Races(lessons.runs, every)
         self._books, self._log, self._polling = books, log, lessons.polling
         self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
         self.learned_from = [str(run.path)]
@@ -211,22 +217,25 @@ class MessageSteps(Steps):
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
         """Begin with the first trial without its fault, so that connections and scripts are set up."""
-        scripts = [script_of(experiment) for experiment in experiments]
-        tries = [experiment.attempts for experiment in experiments]
-        is_first = scripts[0].is_first
-        if not is_first:
-            scripts, tries = [replace(scripts[0], faults=()), *scripts], [0, *tries]
+        first = script_of(experiments[0])
+        control = replace(experiments[0], how=replace(first, faults=()), attempts=0, was_turned_away=False)
+        if not first.is_first:
+            experiments = [control, *experiments]
         elif self._has_jobs:  # the fault may cost the only job, and a run without jobs proves nothing
-            scripts, tries = [*scripts, replace(scripts[0], faults=())], [*tries, 0]
-        timed = (
-            self._pace.timed(trial, is_first=is_first, is_second_try=earlier > 0)
-            for trial, earlier in zip(self._calls.trials(scripts), tries, strict=True)
-        )
-        return self._plan(timed)
+            experiments = [*experiments, control]
+        untimed = self._calls.trials([script_of(experiment) for experiment in experiments])
+        planned = []
+        for experiment, trial in zip(experiments, untimed, strict=True):
+            timed = self._pace.timed(trial, is_first=first.is_first, is_second_try=experiment.attempts > 0)
+            planned.append(replace(timed, delay=LATE_RIVAL_SECONDS) if experiment.was_turned_away else timed)
+        return self._plan(planned)
 
     def _plan(self, planned: Iterable[Trial]) -> Plan:
-        if self._pace.has_to_settle:
-            planned = (replace(trial, settles=trial.listens) for trial in planned)
+        # What a set-up leaves to the background would be taken for the steps of the operation.
+        planned = (
+            replace(trial, settles=trial.listens and (self._pace.has_to_settle or bool(trial.before)))
+            for trial in planned
+        )
         return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=tuple(planned))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
@@ -249,6 +258,8 @@ class MessageSteps(Steps):
                 is_reached=self._is_reached(script_of(experiment), record),
                 astray=self._why_astray(script_of(experiment), record),
                 is_tentative=record.rival_waited or _may_be_out_of_retries(record, records),
+                is_turned_away=self._races.is_turned_away(experiment, record),
+                rival_failed=self._races.has_failed(experiment, record),
                 began=record.began / SECOND,
                 unjudged=record.unjudged or self._newly_unread(record),
                 passed=record.passed,
@@ -277,7 +288,7 @@ class MessageSteps(Steps):
     def _why_astray(self, script: Script, record: TrialRecord) -> str:
         if not record.was_bypassed or self._timers.is_only_periodic(script.faults[0].at.kind):
             return ""
-        return f"it struck a periodic task's request with that label. {ADVICE_ON_TIMERS}"
+        return f"it seems to have struck a periodic task's request with that label. {ADVICE_ON_TIMERS}"
 
     def _newly_unread(self, record: TrialRecord) -> str:
         """Name a link that can't be read and that only a fault has brought into use, or return ""."""
@@ -297,6 +308,12 @@ class MessageSteps(Steps):
                 del self._books[entry]
             elif entry[1:] not in known and message.sent <= record.ended:  # later ones are the drain's
                 self._books[entry] += 1
+
+    def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:
+        return list(doubts_on_rivals(experiments))
+
+    def caveats(self, experiments: Sequence[Experiment]) -> list[str]:
+        return list(remarks_on_rivals(experiments))
 
     def books(self) -> dict[str, Any] | None:
         return books_as_json(self._books, self._log.links) if self._books else None

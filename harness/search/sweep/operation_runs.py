@@ -43,6 +43,8 @@ class OperationRun:
     script: Script
     record: TrialRecord
     polling: Polling
+    is_settled: bool
+    """Whether it began after the background work of the calls before it, and waited for its own."""
 
     @cached_property
     def messages(self) -> list[Message]:
@@ -108,7 +110,41 @@ class OperationRun:
             return message.names_key
         if message.names_key or REQUEST_NAMES_ID in message.marks:
             return True
+        if self.is_settled and id(message) in self._of_fetched_work:
+            return True
         return message.sent <= self.end and FOLLOWS_OPERATION in message.marks
+
+    def tells_apart(self, kind: MessagePoint, mark: Mark) -> bool:
+        """Return whether a timer's request would lack a mark. On a new cluster, its values are new too."""
+        if mark == REQUEST_IS_NEW and self.purpose is Purpose.FIRST:
+            return False
+        return self.polling.tells_apart(kind, mark)
+
+    def may_be_left_over(self, message: Message) -> bool:
+        """Return whether a request of the background may belong to an earlier call."""
+        if NAMES_OTHER_KEY in message.marks:
+            return True
+        return not self.is_settled and not self.may_await(message)
+
+    def round_of(self, message: Message) -> int:
+        """Return how many requests with its label the node of a message had sent, including that one."""
+        alike = (one for _, one in self.points if (one.kind, one.node) == (message.kind, message.node))
+        return sum(one.sent <= message.sent for one in alike)
+
+    @cached_property
+    def _of_fetched_work(self) -> set[int]:
+        """The `id` of each poll that found work, and of its node's messages until that polls again."""
+        fetches = {id(message) for point, message in self.points if point.is_known_by_reply}
+        busy_since: dict[str, MessagePoint] = {}
+        found = set()
+        for message in self.messages:
+            if id(message) in fetches:
+                busy_since[message.node] = message.kind
+            elif busy_since.get(message.node) == message.kind:
+                del busy_since[message.node]
+            if message.node in busy_since:
+                found.add(id(message))
+        return found
 
     def _time_of(self, message: Message) -> int:
         """A blocking pop was sent before the trial, and counts from its reply."""
@@ -130,7 +166,7 @@ def guessed_steps(runs: Sequence[OperationRun]) -> dict[MessagePoint, list[Messa
             is_candidate = message.may_write or run.may_await(message)
             if is_candidate and not message.names_key and run.polling.has(message.kind):
                 for mark in GUESSES:
-                    if mark in by_mark and run.polling.tells_apart(message.kind, mark):
+                    if mark in by_mark and run.tells_apart(message.kind, mark):
                         only_first = mark == FOLLOWS_OPERATION and not run.may_await(message)
                         points.add(replace(by_mark[mark], occurrence=1) if only_first else by_mark[mark])
         for point in sorted(points, key=str):

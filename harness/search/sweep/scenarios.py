@@ -2,7 +2,8 @@
 
 A *scenario* is an operation with the calls that run before it, and the steps that it has then. Each operation
 has one on a fresh key. It gets another wherever it sends a new message, or one that had changed nothing so
-far does: after other operations, as a withdrawal needs a deposit, or as the first on its cluster.
+far does: after other operations, as a withdrawal needs a deposit, or as the first on its cluster. So it does
+where it comes to a write by a shortcut, or writes in more rounds. `novelty.py` compares the steps.
 
 Nothing here decides that a message may be left out. Whatever is no step is up to `books.py`.
 """
@@ -22,6 +23,7 @@ from ...runner.trials.labels.base import ANYTHING
 from .beats import Timers
 from .grid import Script
 from .lessons import REPEATS, Purpose
+from .novelty import READ_ROUNDS, WRITE_ROUNDS, KnownSteps
 from .operation_runs import OperationRun, Steps, guessed_steps
 
 if TYPE_CHECKING:
@@ -33,8 +35,6 @@ if TYPE_CHECKING:
     from .declared import Declared
     from .lessons import Exercise
 
-READ_ROUNDS, WRITE_ROUNDS = 3, 20
-"""How many rounds of a loop are steps."""
 SIGNS: tuple[Mark, ...] = (REQUEST_NAMES_KEY, FOLLOWS_OPERATION)
 NEARLY_ALWAYS = 0.9
 
@@ -53,6 +53,11 @@ class Scenario:
     """The kinds of request that always came before the operation ended."""
 
     @property
+    def background(self) -> set[MessagePoint]:
+        """The kinds of step that the operation may not wait for, and that more than a weak sign picks out."""
+        return {step.kind for step in self.steps if step.only != FOLLOWS_OPERATION} - self.awaited
+
+    @property
     def title(self) -> str:
         title = self.script.operation
         if self.script.before:
@@ -67,13 +72,13 @@ class Lessons:
         self, calls: Calls, declared: Mapping[str, Declared], exercises: Sequence[Exercise], log: TrialLog
     ) -> None:
         self.polling = Polling(log.idle)
+        self._is_thorough = any(script.rest for _, script in exercises)
         self.runs = [
-            OperationRun(purpose, script, record, self.polling)
+            OperationRun(purpose, script, record, self.polling, self._is_settled(purpose))
             for (purpose, script), record in zip(exercises, log.trials, strict=True)
         ]
         self.timers = Timers(log.idle, self.runs)
         self._calls, self._declared = calls, declared
-        self._is_thorough = any(script.rest for _, script in exercises)
         self._by_purpose: dict[tuple[str, Purpose], list[OperationRun]] = defaultdict(list)
         for run in self.runs:
             self._by_purpose[run.script.operation, run.purpose].append(run)
@@ -85,6 +90,15 @@ class Lessons:
             if point.only != NAMES_OTHER_KEY
         }
         """What any operation causes on a fresh key. Workers may send it late, during the next trial."""
+
+    def _is_settled(self, purpose: Purpose) -> bool:
+        return purpose in (Purpose.ALONE, Purpose.OWN_KEY) or (
+            self._is_thorough and purpose is not Purpose.FIRST
+        )
+
+    def is_caused(self, message: Message, run: OperationRun) -> bool:
+        """Return whether a message bears a sign of a run's operation, or can't be a timer's."""
+        return run.is_caused(message) or (run.is_settled and message.kind in self.timers.too_frequent)
 
     def _runs(self, name: str, *purposes: Purpose) -> list[OperationRun]:
         """Return the runs of an operation with these purposes, or else all on fresh keys but the first."""
@@ -110,7 +124,8 @@ class Lessons:
                 own = self._steps_of(run)
                 only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
                 # A timer's request may have come, or a usual one may be picked out by another mark.
-                if not all(_news(own, steps) for steps in fresh) and not self._has_new_result(run):
+                has_news = all(KnownSteps(steps).news(own) for steps in fresh)
+                if not has_news and not self._has_new_result(run):
                     continue
                 writes_more = any(own[point] for point in only_there) and self._has_new_result(run)
                 if only_there and (len(own) > max(map(len, fresh)) or writes_more):
@@ -156,17 +171,21 @@ class Lessons:
     def scenarios(self, name: str) -> Iterator[Scenario]:
         """Yield an operation on a fresh key, and in each other state that gives it new steps."""
         alone = self._runs(name, Purpose.ALONE)
-        known = self._usual_steps(alone)
-        yield self._scenario(alone[0].script, dict(known), alone)
-        for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY):
-            steps = self._steps_of(run)
-            if self._is_evidence(run, _news(steps, known)):
-                known |= {point: writes or known.get(point, False) for point, writes in steps.items()}
+        usual = self._usual_steps(alone)
+        known = KnownSteps(usual)
+        yield self._scenario(alone[0].script, usual, alone)
+        later = {run: self._steps_of(run) for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY)}
+        for run, steps in later.items():
+            if self._is_evidence(run, known.news(steps)) or known.lacks_the_way(steps):
+                known.add(steps)
                 yield self._scenario(self._way_to(run), steps, [run])
+        # A loop may grow with each call. Its longest run has the rounds of all the others.
+        for run, steps in sorted(later.items(), key=lambda item: -len(item[1])):
+            if self._is_evidence(run, rounds := known.new_writes(steps)):
+                known.add(steps)
+                yield self._scenario(self._way_to(run), dict.fromkeys(rounds, True), [run])
         for run in self._runs(name, Purpose.FIRST):
-            steps = self._steps_of(run)
-            news = [point for point in _news(steps, known) if steps[point]]
-            if self._is_evidence(run, news):
+            if self._is_evidence(run, news := known.new_writes(self._steps_of(run))):
                 yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True), [run])
 
     def _usual_steps(self, runs: Sequence[OperationRun]) -> Steps:
@@ -192,9 +211,11 @@ class Lessons:
         """Return the steps of a single run. With no others to compare it with, timers can't be told apart."""
 
         def is_own(message: Message) -> bool:
-            if message.asker in run.workers:
-                return run.script.listens and message.kind not in self._usual_kinds and run.is_caused(message)
-            return message.sent <= run.record.completed or (run.script.listens and run.is_caused(message))
+            if message.asker not in run.workers and message.sent <= run.record.completed:
+                return True
+            if message.kind in self._usual_kinds and run.may_be_left_over(message):
+                return False
+            return run.script.listens and self.is_caused(message, run)
 
         steps = {point: message.may_write for point, message in run.points if is_own(message)}
         kinds = {message.kind for message in run.messages if is_own(message)}
@@ -323,17 +344,3 @@ def _in_order(steps: Steps, run: OperationRun) -> Steps:
     """Sort steps as their messages came in a run. Those that it lacks go last."""
     places = {point: place for place, points in enumerate(run.selecting) for point in points}
     return dict(sorted(steps.items(), key=lambda step: places.get(step[0], len(run.messages))))
-
-
-def _news(steps: Steps, known: Steps) -> list[MessagePoint]:
-    """Return the steps that are not known, or only as changing nothing. Late rounds of a loop are no news."""
-    # The mark by which a message is picked out may differ between runs. The weakest may be a timer's.
-    sure = {point: writes for point, writes in known.items() if point.only != FOLLOWS_OPERATION}
-    sent = {(point.kind, point.occurrence) for point in sure}
-    written = {(point.kind, point.occurrence) for point, writes in sure.items() if writes}
-    return [
-        point
-        for point, writes in steps.items()
-        if point.only != FOLLOWS_OPERATION and point.occurrence <= READ_ROUNDS
-        if (point.kind, point.occurrence) not in (written if writes else sent)
-    ]

@@ -23,6 +23,9 @@ class Observed:
     """Why its fault may have struck something other than its step."""
     is_tentative: bool = False
     """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
+    is_turned_away: bool = False
+    """Whether its rival stopped short of what it usually sends, and so may not have raced."""
+    rival_failed: bool = False
     is_impossible: bool = False
     """Whether its step turned out to come only where no fault can strike. A remark then says so."""
     began: float = 0.0
@@ -82,6 +85,10 @@ class Steps(ABC):
     def books(self) -> dict[str, Any] | None:
         """Return what was seen and what became of it, as the verdict has it, if there are such books."""
         return None
+
+    def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
+        """Return sentences on why these results are no pass, even if each of them is one."""
+        return []
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
         """Return sentences on how to read these results."""

@@ -212,10 +212,13 @@ class Sweep:
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)
         elif seen.astray:
             self._leave_open([experiment], Result.NOT_JUDGED, seen.astray, case_run)
+        elif seen.is_turned_away and not experiment.was_turned_away:
+            experiment.was_turned_away = True
         elif seen.is_tentative and not experiment.attempts:
             experiment.attempts += 1
         else:
             experiment.result, experiment.why, experiment.run = Result.OK, "", None
+            experiment.rival_failed = seen.rival_failed
             self._follow_up(seen.follow_ups)
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:

@@ -81,6 +81,7 @@ def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> 
         if not counts[Result.NOT_TRIED]:
             advice = "Add --resume to try them again."
         yield f"Of {len(experiments):,} trials, some prove nothing: {listed(lacking)}. {advice}"
+    yield from sweep.steps.doubts_on(experiments)
     for experiment in {experiment.why: experiment for experiment in experiments if experiment.why}.values():
         yield f"Not judged, {experiment.fault} at `{experiment.step}`: {experiment.why.removesuffix('.')}."
 

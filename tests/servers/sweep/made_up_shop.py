@@ -1,4 +1,4 @@
-"""The roles and workloads of `test_books.py`. Nothing of it is ever started."""
+"""The roles and workloads of `wire.py`. Nothing of it is ever started."""
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
@@ -17,6 +17,13 @@ class Parcels(Orders):
     name, functions = "parcels", ("create", "pay", "ship")
 
 
+class FewKeys(Orders):
+    name = "few-keys"
+
+    def generator(self, options, random):
+        return gen.cycle([{"f": "order", "key": key} for key in ("k1", "k2")])
+
+
 class Anything(Promise):
     name, summary, method = "anything", "all is allowed", "operations"
 
@@ -26,7 +33,7 @@ class Anything(Promise):
 
 class Shop(Servers):
     nodes = {"app": ServerRole(port=80), "worker": ServerRole(), "redis": ServerRole(port=6379)}
-    workloads = (f"{__file__}:Orders", f"{__file__}:Parcels")
+    workloads = (f"{__file__}:Orders", f"{__file__}:Parcels", f"{__file__}:FewKeys")
     promises = (f"{__file__}:Anything",)
     order = create = pay = ship = connect = print
 

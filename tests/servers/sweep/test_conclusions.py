@@ -25,6 +25,7 @@ RIGHT = {
     "seen at the end": Result.BROKEN,
     "strikes a timer": Result.NOT_JUDGED,
     "blocks the rival": Result.OK,
+    "turns the rival away": Result.OK,
     "never comes": Result.NOT_REACHED,
     "no answer afterwards": Result.NOT_JUDGED,
     "undecided at the end": Result.NOT_JUDGED,
@@ -55,6 +56,8 @@ class Model(Steps):
                 is_reached=effect != "never comes",
                 astray="a timer" * (effect == "strikes a timer"),
                 is_tentative=effect == "blocks the rival",
+                is_turned_away=effect == "turns the rival away",
+                rival_failed=effect == "turns the rival away",
                 unjudged="silence" * (effect == "no answer afterwards"),
                 passed=effect not in ("seen at once", "no answer afterwards"),
                 broken=frozenset({effect} & {"seen at once"}),
@@ -109,7 +112,9 @@ def test_each_experiment_gets_its_own_result_whatever_shares_its_run(effects):
     grid = grid_of(effects)
     verdict = swept(grid)
     assert [experiment.result for experiment in grid.experiments] == [RIGHT[effect] for effect in effects]
-    assert (verdict["valid"] is True) == (set(effects) <= {"harmless", "blocks the rival"})
+    assert (verdict["valid"] is True) == (
+        set(effects) <= {"harmless", "blocks the rival", "turns the rival away"}
+    )
     for violation in verdict["violations"]:
         assert (violation["cause"]["fault"], violation["cause"]["was_alone"]) == (violation["kind"], True)
 
@@ -153,6 +158,15 @@ def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of
     assert swept(grid_of(["seen at once"] * 2), kind=SecondUnchecked)["trials"]["broken"] == 2
 
 
+@pytest.mark.parametrize("effect", ["blocks the rival", "turns the rival away"])
 @pytest.mark.parametrize(("runs", "valid"), [(1, "unknown"), (2, True)])
-def test_a_rival_that_seemed_blocked_has_to_seem_so_again(runs, valid):
-    assert swept(grid_of(["blocks the rival"]), most_runs=runs)["valid"] == valid
+def test_a_rival_that_did_not_get_through_is_tried_again(effect, runs, valid):
+    assert swept(grid_of([effect]), most_runs=runs)["valid"] == valid
+
+
+def test_what_the_steps_make_of_all_results_can_withhold_the_pass():
+    class Doubting(Model):
+        def doubts_on(self, experiments):
+            return ["None got in."] * all(experiment.rival_failed for experiment in experiments)
+
+    assert swept(grid_of(["turns the rival away"] * 2), kind=Doubting)["reason"] == "None got in."

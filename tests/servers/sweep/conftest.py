@@ -1,0 +1,38 @@
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.sweep import messages
+from splitbrain.search.sweep.balance import imbalances
+
+from .wire import ADAPTER, Wire
+
+
+@pytest.fixture
+def learn(monkeypatch):
+    """Return a function that gives a program's steps, each with its mark, and the doubts."""
+
+    def learned(program, tick=lambda wire: None, workload="Orders", faults=("lose-reply",)):
+        usual = prepare(
+            RunOptions(f"{ADAPTER}:Shop", workload=f"{ADAPTER}:{workload}", faults=(), on="local")
+        )
+        steps, lessons = messages.MessageSteps(usual, faults, None), 0
+        while (plan := steps.next_lesson()) is not None:
+            lessons += steps.teaches_steps
+            log = Wire(program, tick).run(plan.trials)
+            monkeypatch.setattr(messages, "read_trials", lambda run, log=log: log)
+            experiments = steps.learn(SimpleNamespace(path="run"), {"violations": []})
+        grid = [{"step": experiment.step} for experiment in experiments]
+        assert list(imbalances(steps.books(), grid)) == []
+        return SimpleNamespace(
+            steps={(each.group, each.step, each.how.faults[0].at.only) for each in experiments},
+            doubts=" ".join(steps.doubts),
+            books=steps.books(),
+            grid=grid,
+            lessons=lessons,
+            sweep=steps,
+            experiments=experiments,
+        )
+
+    return learned
