@@ -39,8 +39,10 @@ class Operation:
 
     `status` is "ok" (it happened), "fail" (it did not) or "info" (it may have, or may yet). `value`
     is the argument, `result` what an ok returned (None otherwise); `applied` is False only for
-    an ok that changed nothing because it compared unequal. `time` and `end_time` are nanoseconds
-    since the run began, for display only; `error` is the reason given by the completion.
+    an ok that changed nothing because it compared unequal. `error` is the reason given by the completion.
+
+    `time` and `end_time` are time stamps, in nanoseconds if their unit is known. They don't order operations.
+    Only checks about time use them, such as those of leases and liveness.
     """
 
     index: int

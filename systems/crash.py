@@ -1,4 +1,4 @@
-"""One-line descriptions of exceptions raised by a node, with the location in the system's own code."""
+"""Describes the exceptions of a node, and locates them in the system's own code."""
 
 from __future__ import annotations
 

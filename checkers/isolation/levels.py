@@ -13,7 +13,8 @@ with real time.
     G-nonadjacent  a cycle with several rw edges, no two of them consecutive
     G2-item        any other cycle with rw edges: write skew
 
-Without predicate reads, repeatable read forbids the same as serializability. `predicates/` has those.
+Without predicate reads, repeatable read forbids the same as serializability. Histories with such reads are
+checked in `predicates/`.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ def in_words(anomaly: str) -> str:
 
 
 class Level(NamedTuple):
-    """An isolation level: what it forbids beyond the levels that it implies."""
+    """An isolation level. It forbids these anomalies, and all that the levels which it implies forbid."""
 
     forbids: tuple[str, ...]
     implies: tuple[str, ...]

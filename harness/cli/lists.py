@@ -1,4 +1,4 @@
-"""`splitbrain systems | workloads | models | faults`: lists what is available."""
+"""`splitbrain systems | workloads | models | promises | faults`: lists what is available."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def _members(name: str, role: Role) -> str:
 
 
 def _promise(system: type[System], name: str) -> str:
-    """Return a property by its own name: a system may have it in a file."""
+    """Return the name of a property, also if it is given as `file.py:Class`."""
     return registry.find("promises", name, beside=system).name if ":" in name else name
 
 

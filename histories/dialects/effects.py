@@ -3,7 +3,8 @@
 A write is *seen* if a read returned a value that only it wrote. It is *missed* if it is not seen and a later
 read returned an older value, or if it is a cas whose expected value was not there. A read is seen if it
 returned a value, and missed if it returned none although a write had completed.
-Most other calls show nothing.
+A delete is missed as a write is. An element that was added is missed if no read has it, although one has an
+element that was added later.
 
 In a correct system no successful call is missed, and no refused one is seen. That tells a field that marks
 refusals from one that merely varies.
@@ -77,10 +78,12 @@ class Effects:
             if self._found_nothing(call) and key not in self._removed:
                 found[key].append((call.start, -inf))
         self._oldest = {key: _suffix_minima(sorted(reads)) for key, reads in found.items()}
+        """By key: the earliest end of a write whose value a read returned that began after some time."""
         self._seen_starts: dict[Any, list[tuple[float, float]]] = defaultdict(list)
         for call in self._seen:
             self._seen_starts[self._keys[call.request]].append((call.start, call.end))
         self._earliest_ends = {key: _suffix_minima(sorted(each)) for key, each in self._seen_starts.items()}
+        """By key: the earliest end of a seen write that began after some time."""
 
     def of(self, call: Call) -> Effect:
         key, kind = self._keys[call.request], vocabulary.kind_of(call.function)

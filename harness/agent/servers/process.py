@@ -183,7 +183,7 @@ class ServerProcess(NodeProcess):
     def left_behind(self) -> dict[str, Path]:
         """Return the folders of a server that did not come up: many servers log to a file of their own.
 
-        Of any other on a remote host, return what the last strikes left.
+        For a server on a remote host that did come up, return the archives of its data after its last faults.
         """
         if "container" in self.launch:  # its volumes may hold secrets
             return {}
@@ -240,8 +240,8 @@ class ServerProcess(NodeProcess):
     def run_fault(self, order: Mapping[str, Any], done: Callable[[dict[str, Any], str | None], None]) -> None:
         """Run the command that begins or ends a fault of the user's (the action `RunCommand`).
 
-        What the first leaves running lasts until the fault ends. The second is also written down, so that it
-        is run if the controller or the agent dies.
+        Processes that the begin command leaves running live until the fault ends. The end command is also
+        saved to a file, so that it is run if the controller or the agent dies.
         """
         commands, occurrence = self._config["faults"][order["name"]], order["fault"]
         undo = self._site.folder / f"{UNDO}{hashlib.sha256(occurrence.encode()).hexdigest()[:16]}"

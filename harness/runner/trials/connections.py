@@ -1,6 +1,6 @@
 """Reads the tapped connections of a cluster, and counts all that is said on them.
 
-The counts are taken here, before a message is given to a trial or set aside, so that the books of a sweep can
+The counts are taken here, before a message is given to a trial or set aside, so that a sweep's own totals can
 be checked against them.
 """
 
@@ -77,7 +77,7 @@ class Connection:
         return [(request, reply) for request, reply in answered if request is not None]
 
     def give_up_waiting(self) -> None:
-        """Take the bytes that still wait for the rest of their request for unreadable, and all later ones."""
+        """Count an unfinished request, and all later bytes, as unreadable."""
         if (waiting := self._reader.unfinished_bytes) and not self._reader.unreadable:
             self._reader.unreadable = UNFINISHED
             self._count_if_unread(waiting)

@@ -152,7 +152,7 @@ class _Sorter:
         if message.side == "later" and message.kind in self._kinds:
             return Reason.REPEAT  # it is of the call that followed
         if message.kind in self._background and run.may_be_left_over(message):
-            return Reason.REPEAT  # `leftovers.py` counts these
+            return Reason.REPEAT  # `background_writes.py` counts these
         if self._polling.has(message.kind) and not message.names_key:
             return Reason.PERIODIC  # their timing has not made them ambiguous
         if NAMES_OTHER_KEY not in message.marks and not self._lessons.is_caused(message, run):

@@ -19,11 +19,11 @@ from ...runner.trials.idle import Polling
 from ...spec.trial_log import TrialLog, TrialRecord, read_trials
 from ...verdict import Cause
 from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_unread
+from .background_writes import background_writes_add_up
 from .beats import Timers
 from .books import Books, Entry, Reason, books_of
 from .calls import calls_of
 from .declared import read_declared
-from .leftovers import leftovers_add_up
 from .lessons import Exercise, exercises
 from .message_faults import MessageFaults, script_of
 from .pace import Pace
@@ -165,7 +165,7 @@ class MessageSteps(Steps):
         is_unexplained = any(entry.reason in UNEXPLAINED for entry in books)
         if not self._has_jobs:  # each of those is waited for
             on_fresh_keys = (own[0] for own in scenarios.values())
-            is_unexplained |= not leftovers_add_up(log, lessons, on_fresh_keys)
+            is_unexplained |= not background_writes_add_up(log, lessons, on_fresh_keys)
         if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
             return False
         self._races = Races(lessons.runs, every)

@@ -1,8 +1,8 @@
 """Tells whether a run of an operation did something that none of its scenarios has.
 
-A step is known by its label and its *round*: which message with that label it is. The mark by which it is
-picked out doesn't count, since that may differ between runs. Steps with only the weakest mark may be a
-timer's, so they are neither known nor new.
+A step is identified by its label and its occurrence, which is its round if it is in a loop. Its mark doesn't
+count, since that may differ between runs. A step that merely followed the operation (`FOLLOWS_OPERATION`) may
+be a timer's, and is ignored.
 """
 
 from __future__ import annotations
@@ -39,8 +39,8 @@ class KnownSteps:
         for point, way in _writes(steps):
             self._ways[_round(point)].append(way)
 
-    def news(self, steps: Steps) -> list[MessagePoint]:
-        """Return the steps that are not known, or only as changing nothing, but for late rounds of a loop."""
+    def new_steps(self, steps: Steps) -> list[MessagePoint]:
+        """Return the steps of the first `READ_ROUNDS` rounds that are new, or new as writes."""
         return [
             point
             for point, writes in steps.items()
@@ -52,7 +52,7 @@ class KnownSteps:
         """Return the writes of any round that are not known as writes."""
         return [point for point, _ in _writes(steps) if _round(point) not in self._ways]
 
-    def lacks_the_way(self, steps: Steps) -> bool:
+    def skips_earlier_request(self, steps: Steps) -> bool:
         """Return whether a known write came without something that led to it before, such as a lock."""
         return any(
             not any(known <= way for known in self._ways[_round(point)])

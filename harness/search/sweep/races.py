@@ -1,8 +1,8 @@
-"""Tells whether a rival has raced. One that is turned away at the door shows nothing of what lies behind it.
+"""Tells whether a rival really ran against the held operation. One that is refused at once tests no race.
 
 A program may rightly refuse a rival while the held operation has a lock. It may also refuse it only for a
 moment, as a guard against double clicks does. So the rival gets a second try, later in the hold. Those that
-still fail are counted, and one that never got in withholds the pass.
+still fail are counted. If a rival failed in all its races with an operation, the sweep is UNKNOWN.
 """
 
 from __future__ import annotations

@@ -124,7 +124,7 @@ class Lessons:
                 own = self._steps_of(run)
                 only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
                 # A timer's request may have come, or a usual one may be picked out by another mark.
-                has_news = all(KnownSteps(steps).news(own) for steps in fresh)
+                has_news = all(KnownSteps(steps).new_steps(own) for steps in fresh)
                 if not has_news and not self._has_new_result(run):
                     continue
                 writes_more = any(own[point] for point in only_there) and self._has_new_result(run)
@@ -176,7 +176,7 @@ class Lessons:
         yield self._scenario(alone[0].script, usual, alone)
         later = {run: self._steps_of(run) for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY)}
         for run, steps in later.items():
-            if self._is_evidence(run, known.news(steps)) or known.lacks_the_way(steps):
+            if self._is_evidence(run, known.new_steps(steps)) or known.skips_earlier_request(steps):
                 known.add(steps)
                 yield self._scenario(self._way_to(run), steps, [run])
         # A loop may grow with each call. Its longest run has the rounds of all the others.

@@ -25,8 +25,9 @@ MAX_OUTPUT_CHARACTERS = 2_000
 POLL_SECONDS = 0.01
 PROBE_SECONDS, PROBE_PAUSE_SECONDS = 1.0, 0.25
 """A command may return before it has an effect, so an unchanged probe is asked again for a moment."""
-CONTROL_SECONDS = 3 * PROBE_SECONDS
-"""A clock that is too slow for the control then changes in at most a third of those moments."""
+BASELINE_SECONDS = 3 * PROBE_SECONDS
+"""How long the probes are watched before the first fault. One that changes by itself more seldom than that
+looks like a fault's effect at most one time in three."""
 
 
 class Shell:
@@ -45,7 +46,10 @@ class Shell:
         self._environment = {**inherited, **environment, **({PASSWORD: password} if password else {})}
 
     def run(self, command: str, timeout: float, cancelled: Event | None = None) -> dict[str, Any]:
-        """Return a command's exit `code`, `status` in words and `output`. A timeout has no code."""
+        """Return a command's exit `code`, `status` in words and `output`.
+
+        The code is None if it timed out, was cancelled or could not start.
+        """
         # A file, since what the command starts in the background may keep its output open.
         with tempfile.TemporaryFile() as output:
             try:
@@ -63,7 +67,12 @@ class Shell:
             code = _wait(process, timeout, cancelled)
             output.seek(0)
             text = self._scrub(output.read().decode(errors="replace")).strip()
-        status = f"a timeout of {timeout:g} s" if code is None else describe_exit(code)
+        if code is not None:
+            status = describe_exit(code)
+        elif cancelled is not None and cancelled.is_set():
+            status = "the end of the run"
+        else:
+            status = f"a timeout of {timeout:g} s"
         if self._log is not None:
             with suppress(OSError), self._log.open("a", encoding="utf-8") as log:
                 log.write(f"{time.strftime('%FT%T')} $ {command}\n{text}".rstrip() + f"\n({status})\n")
@@ -85,7 +94,7 @@ def _wait(process: subprocess.Popen[bytes], timeout: float, cancelled: Event | N
             process.wait()
 
 
-class Control:
+class ProbeBaseline:
     """Asks probes from the start of a run until its first fault, to find those that change by themselves."""
 
     def __init__(self, probes: Mapping[str, Commands], shell: Shell, cancelled: Event) -> None:
@@ -97,7 +106,7 @@ class Control:
             thread.start()
 
     def is_steady(self, name: str) -> bool:
-        """Return whether the probe of a fault has kept its answer. The first call ends the control."""
+        """Return whether the probe of a fault has kept its answer. The first call ends the baseline."""
         self._is_needed.set()
         for thread in self.threads:
             thread.join()
@@ -110,7 +119,7 @@ class Control:
             if ask(commands, self._shell, self._cancelled) != first:
                 self._unsteady.add(name)
                 return
-            if watched >= CONTROL_SECONDS and self._is_needed.is_set():
+            if watched >= BASELINE_SECONDS and self._is_needed.is_set():
                 return
 
 

@@ -19,7 +19,7 @@ from ...errors import UsageError
 from ...support.guests import scrubber
 from ...support.visits import CLEAN
 from .cleaning import remove_data
-from .commands import CONTROL_SECONDS, Control, Shell, begin, end, failure_of
+from .commands import BASELINE_SECONDS, ProbeBaseline, Shell, begin, end, failure_of
 from .settings import commands_of, endpoints_of
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ HERE = "localhost"
 LOG = "commands.log"
 POLL_INTERVAL = SECOND // 100
 COMMANDS_OF_A_STEP = 4
-"""The end of the control, a probe, the command and another probe."""
+"""The end of the baseline, a probe, the command and another probe."""
 
 
 class Endpoints(Placement):
@@ -50,7 +50,7 @@ class Endpoints(Placement):
         self._commands = {name: own for name, own in commands_of(visit.settings).items() if name in planned}
         self._on: dict[str, tuple[str, str]] = {}
         """The name and the node of each occurrence that has yet to be ended."""
-        self._control: Control | None = None
+        self._baseline: ProbeBaseline | None = None
         self._folder, self._was_refused = str(Path.cwd()), False
         self._threads: list[Thread] = []
         self._reports: SimpleQueue[dict[str, Any]] = SimpleQueue()
@@ -66,7 +66,7 @@ class Endpoints(Placement):
             ) from error
         self.cluster.directory.mkdir(parents=True, exist_ok=True)
         longest = max((fault.timeout for fault in self._commands.values()), default=0.0)
-        self.cluster.startup = max(self.cluster.startup, COMMANDS_OF_A_STEP * longest + CONTROL_SECONDS)
+        self.cluster.startup = max(self.cluster.startup, COMMANDS_OF_A_STEP * longest + BASELINE_SECONDS)
 
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
         del shipment
@@ -95,7 +95,7 @@ class Endpoints(Placement):
         """Take an order."""
         if "open" in message:
             probes = {name: fault for name, fault in self._commands.items() if fault.probe is not None}
-            self._control = Control(probes, self._shell(next(iter(self._endpoints))), self._is_closing)
+            self._baseline = ProbeBaseline(probes, self._shell(next(iter(self._endpoints))), self._is_closing)
             for node in self.homes:
                 self.cluster.heard(HERE, {"started": {"node": node}})
                 self.cluster.heard(HERE, {"up": {"node": node, "pid": 0, "client": 0}})
@@ -133,8 +133,8 @@ class Endpoints(Placement):
         self._reports.put({"ticket": order["ticket"], "outcome": outcome, "error": error})
 
     def _begin(self, fault: str, name: str, node: str) -> dict[str, Any]:
-        assert self._control is not None
-        commands, is_steady = self._commands[name], self._control.is_steady(name)
+        assert self._baseline is not None
+        commands, is_steady = self._commands[name], self._baseline.is_steady(name)
         with self._saving:
             if commands.end is not None:
                 undo = {"command": commands.end, "timeout": commands.timeout, "folder": self._folder}
@@ -185,7 +185,7 @@ class Endpoints(Placement):
         self._is_closing.set()
         self.agents.clear()
         try:
-            for thread in (*self._threads, *(self._control.threads if self._control else ())):
+            for thread in (*self._threads, *(self._baseline.threads if self._baseline else ())):
                 thread.join()
             for fault in list(self._on):
                 self._end(fault)

@@ -1,9 +1,9 @@
-"""Checks by counting that the background did only what is known of it.
+"""Checks that workers wrote as often as the operations predict.
 
-A quick look doesn't wait for the background after each call, so it can't tell which call a worker's write
-belongs to. It knows what each operation causes on a fresh key, and how often each one did its work. If the
-writes of the whole run are as many as that predicts, they are repetitions of steps. Otherwise some call has
-caused more or less, and a thorough look has to find out which.
+The first, quick run of trials without faults (`lessons.py`) doesn't wait for the background after each call.
+So it can't tell which call a worker's write belongs to. But it shows what each operation causes on a fresh
+key, and how often each one did its work. If the run has as many writes as that predicts, they are repetitions
+of steps. Otherwise some call has caused more or fewer, and the thorough run has to find out which.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .scenarios import Lessons, Scenario
 
 
-def leftovers_add_up(log: TrialLog, lessons: Lessons, on_fresh_keys: Iterable[Scenario]) -> bool:
+def background_writes_add_up(log: TrialLog, lessons: Lessons, on_fresh_keys: Iterable[Scenario]) -> bool:
     """Return whether a run has each write of the background as often as its operations predict."""
     predicted: Counter[MessagePoint] = Counter()
     for scenario in on_fresh_keys:
@@ -47,7 +47,8 @@ def _times_at_work(scenario: Scenario, runs: Sequence[OperationRun]) -> int:
         for run in runs
         if run.script.operation == name
     }
-    # A call before or after the operation has no record. It did what it does where it is the operation.
+    # The calls before and after an operation have no record. Each is taken to do what it did in the trial of
+    # the same sequence of calls, or else to do its work.
     by_calls = {
         (*run.script.before, name): has_worked
         for run, has_worked in at_work.items()
@@ -64,7 +65,7 @@ def _times_at_work(scenario: Scenario, runs: Sequence[OperationRun]) -> int:
 
 
 def _count_writes(log: TrialLog, polling: Polling) -> Counter[MessagePoint]:
-    """Count the writes of each kind. One that also comes at rest counts only if it names a key."""
+    """Count the writes of each kind. One that the idle system sends too counts only if it names a key."""
     in_trials = (message for record in log.trials for message in (*record.messages, *record.others))
     return Counter(
         message.kind
