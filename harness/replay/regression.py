@@ -23,6 +23,8 @@ from .scenario import Following, following
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from splitbrain.checkers.result import CheckResult
+
     from ..spec.run_spec import RunSpec
     from ..verdict import Verdict
     from .file import Replay
@@ -58,6 +60,8 @@ class Regression:
     """The faults and steps missing from that run."""
     seeded: Sequence[str] = ()
     """The seeded bugs of the recording, if all of them are still in the system."""
+    passed_checks: Sequence[CheckResult] = ()
+    """The checks of a run that reached the scenario and held. The recorded case may now test nothing."""
 
     @property
     def sentence(self) -> str:
@@ -90,7 +94,12 @@ class Regression:
         if self.result == "gone" and self.seeded:
             told = f"{self.runs} runs passed with the bug {self.seeded[0]}: the file no longer triggers it."
             return replace(verdict, valid="unknown", reason=told)
-        return replace(verdict, valid=True if self.result == "gone" else "unknown", reason=self.sentence)
+        if self.result == "gone":
+            reason = self.sentence
+            if any(check.valid is not True for check in self.passed_checks):
+                reason += " These runs are too small for some checks that had no part in the failure."
+            return replace(verdict, valid=True, reason=reason, checks=self.passed_checks)
+        return replace(verdict, valid="unknown", reason=self.sentence)
 
     def to_json(self) -> dict[str, Any]:
         """Return what `--json` prints as `regression`."""
@@ -131,7 +140,15 @@ def retest(
     result: Literal["gone", "not reached"] = "gone" if search.is_gone else "not reached"
     seeded = replayed.case.bugs if set(replayed.case.bugs) <= set(first.case.bugs) else ()
     return Regression(
-        result, first, search.runs, search.reached, len(search.seeds), closest.share, closest.missing, seeded
+        result,
+        first,
+        runs=search.runs,
+        reached=search.reached,
+        seeds=len(search.seeds),
+        followed=closest.share,
+        missing=closest.missing,
+        seeded=seeded,
+        passed_checks=search.passed_checks,
     )
 
 
@@ -160,6 +177,8 @@ class _Search:
         self.reached = 0
         self.seeds: set[tuple[int, ...]] = set()
         """The seeds of the runs that reached the scenario."""
+        self.passed_checks: Sequence[CheckResult] = ()
+        """The checks of the first of those runs."""
 
     @property
     def runs(self) -> int:
@@ -186,6 +205,7 @@ class _Search:
         if _holds(self._replayed, assessment) and followed.struck and followed.share >= MIN_FOLLOWED_SHARE:
             self.reached += 1
             self.seeds.add(variation.seeds)
+            self.passed_checks = self.passed_checks or assessment.checks
         if followed.share > self.best[0].following.share:
             self._plateau = self.reached
         self._last = _Tried(variation, followed)

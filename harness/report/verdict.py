@@ -76,7 +76,9 @@ def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
     reason, (first, *others) = str(verdict["reason"]), verdict["checks"]
     for other in {each.get("reason") for each in others} - {first.get("reason"), None}:
         reason = reason.replace(f" {other}", "")
-    names = [str(each["checker"]) for each in others]
+    names = [str(each["checker"]) for each in others if each.get("valid") is True]
+    if not names:
+        return {**verdict, "reason": reason}
     return {**verdict, "reason": f"{reason} The {listed(names)} check{'s' * (len(names) > 1)} passed too."}
 
 

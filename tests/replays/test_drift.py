@@ -10,6 +10,7 @@ from splitbrain.main import main
 from splitbrain.replay.file import read_replay, write_replay
 from splitbrain.replay.regression import retest
 from splitbrain.replay.replay import repeat
+from splitbrain.report.verdict import render_verdict
 from splitbrain.systems import Node
 from splitbrain.testing import Inconclusive, ViolationFound, replay
 
@@ -52,6 +53,17 @@ def test_a_failure_is_gone_only_with_runs_that_reached_its_scenario(name):
     assert (found.result, found.verdict.exit_code) == ("gone", 0)
     assert f"{found.reached} of {found.runs} nearby runs" in found.verdict.reason
     assert found.reached >= 100
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "is_decided"), [("clock-logical-part-dropped", True), ("kv-dies-of-garbage", False)]
+)
+def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_decided):
+    verdict = retest(read_replay(HERE / f"{name}.json"), bugs=(), seconds=PATIENT).verdict
+    told = " ".join(render_verdict(verdict.to_json()).split())
+    assert "The crash check passed too" in told
+    assert ("nothing was tested" in told, "too small for some checks" in told) == (not is_decided,) * 2
 
 
 def test_a_search_that_is_cut_short_is_no_pass(capsys):
