@@ -44,13 +44,15 @@ class Locked(OnRedis):
         value = db.get(f"value:{key}")
         return value and int(value)
 
-    def write(self, db, key, value):
+    def store(self, db, key, value):
         db.set(f"value:{key}", value)
+
+    write = store
 
     def cas(self, db, key, old, new):
         self.lock(db, key)
         if is_applied := self.read(db, key) == old:
-            self.write(db, key, new)
+            self.store(db, key, new)
         db.delete(f"lock:{key}")
         return is_applied
 
@@ -75,3 +77,16 @@ class Declaring(Queue):
         if not db.exists("declared"):
             db.set("declared", 1)
         super().submit(db, job)
+
+
+class Guarded(Locked):
+    """It has no lock. A guard against double clicks refuses a change for 0.4 s after another has begun."""
+
+    def lock(self, db, key):
+        if not db.set(f"lock:{key}", 1, nx=True, px=400):
+            raise RuntimeError("a change of this key is running")
+
+    def write(self, db, key, value):
+        self.lock(db, key)
+        self.store(db, key, value)
+        db.delete(f"lock:{key}")

@@ -131,6 +131,22 @@ def test_a_slow_rival_runs_to_its_end_or_the_trial_is_no_pass(on_redis, tmp_path
     assert says in json.dumps([verdict["violations"], verdict["gates"]])
 
 
+@pytest.mark.nightly
+def test_a_rival_with_a_value_gets_past_a_brief_guard(on_redis, tmp_path):
+    words = ("--steps", "messages", "--faults", "hold-request")
+    verdict = sweep(f"{on_redis}:Guarded", *words, folder=tmp_path)
+    assert not_ok(verdict)["clients > redis: SET value:?", "hold-request"] == ["LIN"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("retries", [True, False])
+def test_a_job_is_swept_although_another_operations_job_sends_the_same_request(on_redis, tmp_path, retries):
+    setting = f"--setting=retries={json.dumps(retries)}"
+    verdict = sweep(f"{HERE}/refunds.py:Refunds", setting, "--faults=lose-reply", folder=tmp_path)
+    assert verdict["valid"] is (not retries)
+    assert [found["cause"]["group"] for found in verdict["violations"]] == ["refund after order"] * retries
+
+
 def race_of_cas(system, fault, label, *words, takes=0, folder):
     trial = {
         "takes": takes,
