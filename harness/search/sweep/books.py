@@ -149,8 +149,6 @@ class _Sorter:
 
     def _reason_for_write(self, message: Message, run: OperationRun, steps: set[MessagePoint]) -> Reason:
         """Sort a possible write at which none of its operation's `steps` aims. Their label is no excuse."""
-        if message.side == "later" and message.kind in self._kinds:
-            return Reason.REPEAT  # it is of the call that followed
         if message.kind in self._background and run.may_be_left_over(message):
             return Reason.REPEAT  # `background_writes.py` counts these
         if self._polling.has(message.kind) and not message.names_key:
@@ -158,8 +156,8 @@ class _Sorter:
         if NAMES_OTHER_KEY not in message.marks and not self._lessons.is_caused(message, run):
             return Reason.OUTSIDE if run.purpose is Purpose.FIRST else Reason.UNRELATED
         rounds = _rounds_swept(steps, message.kind)
-        if run.round_of(message) <= rounds:
-            return Reason.REPEAT  # it is a step with another mark, or a second node does the same work
+        if rounds and run.round_of(message) <= rounds:
+            return Reason.REPEAT  # a step with another mark, a second node's copy, or that of the next call
         return Reason.LONG_LOOP if rounds >= WRITE_ROUNDS else Reason.UNSWEPT
 
     def reason_between(self, message: Message) -> Reason:

@@ -127,7 +127,7 @@ class OperationRun:
         return not self.is_settled and not self.may_await(message)
 
     def round_of(self, message: Message) -> int:
-        """Return how many requests with its label the node of a message had sent, including that one."""
+        """Return how many requests with its label a message's node had sent for the operation by then."""
         alike = (one for _, one in self.points if (one.kind, one.node) == (message.kind, message.node))
         return sum(one.sent <= message.sent for one in alike)
 

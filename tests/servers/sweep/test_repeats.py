@@ -22,11 +22,14 @@ def poll(wire):
 
 
 def run_job(wire, name, *commands):
+    def work():
+        wire.ask("RPOP jobs", resp(name), "worker")
+        for command in commands:
+            wire.ask(command, peer="worker")
+        poll(wire)
+
     wire.ask(f"LPUSH jobs {name}")
-    wire.ask("RPOP jobs", resp(name), "worker")
-    for command in commands:
-        wire.ask(command, peer="worker")
-    poll(wire)
+    wire.afterwards.append(work)
 
 
 def groups_of(learned, step):
@@ -64,7 +67,8 @@ def test_the_rounds_that_a_loop_gains_with_each_call_are_swept_once_in_its_longe
         return wire.state[key]
 
     learned = learn(program, workload="FewKeys")
-    assert [len(groups_of(learned, f"app > redis: INCR item:? #{n}")) for n in range(4, 11)] == [1] * 6 + [0]
+    groups = [groups_of(learned, f"app > redis: INCR item:? #{n}") for n in range(4, 11)]
+    assert groups == [{"order"}, *[{"order after " + ", ".join(["order"] * 5)}] * 5, set()]
     assert learned.doubts == ""
 
 
@@ -110,3 +114,24 @@ def test_a_job_that_names_no_key_and_needs_earlier_operations_is_swept(learn):
     learned = learn(program, poll, "Parcels")
     assert groups_of(learned, "worker > redis: INCR shipped") == {"ship after create, pay"}
     assert learned.doubts == ""
+
+
+def test_a_keyless_write_after_the_answer_is_a_step_if_it_recurs_too_soon_for_a_timer(learn):
+    def program(wire, f, key):
+        if key in wire.state:
+            wire.afterwards.append(lambda: wire.ask("INCR returning"))
+        wire.state[key] = f
+        wire.ask(f"SET {key} 1")
+
+    learned = learn(program, None, "FewKeys")
+    assert groups_of(learned, "app > redis: INCR returning") == {"order after order"}
+    assert learned.doubts == ""
+
+
+def test_a_write_that_only_the_second_call_of_a_new_cluster_sends_is_a_doubt(learn):
+    def program(wire, f, key):
+        wire.ask(f"SET {key} 1")
+        if wire.calls[f] == 2:
+            wire.ask(f"DEL {key}")
+
+    assert "`app > redis: DEL ?` may write, and was not swept" in learn(program).doubts

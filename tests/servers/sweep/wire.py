@@ -20,15 +20,24 @@ ADAPTER, ROLES = Path(__file__).with_name("made_up_shop.py"), ("app", "worker", 
 
 
 class Wire:
-    """Runs the trials of a lesson as the driver does. `tick` is what the cluster sends at rest."""
+    """Runs the trials of a lesson as the driver does. `tick` is what the cluster sends at rest.
+
+    A program may add functions to `afterwards`, which are called once it has answered.
+    """
 
     def __init__(self, program, tick):
         self.program, self.at_rest, self.log = program, tick, TrialLog()
         self.now = count(1, 10**8).__next__
         self.traffic = Traffic(self.log, {role: role for role in ROLES}, self.now, lambda *_, **__: None)
-        self.state, self.calls = {}, Counter()
+        self.state, self.calls, self.afterwards = {}, Counter(), []
+
+    def work_in_the_background(self):
+        while self.afterwards:
+            self.afterwards.pop(0)()
 
     def tick(self):
+        if self.at_rest is None:
+            return
         while self.now() % TICK_NS > 1:
             pass
         self.at_rest(self)
@@ -59,12 +68,16 @@ class Wire:
             self.traffic.prepare(number, trial)
             for call in trial.before:
                 self.call(call)
+                if trial.settles or not trial.listens:
+                    self.work_in_the_background()
             self.log.trials.append(record := TrialRecord(began=self.now(), outcome="ok"))
             self.traffic.begin(record, ())
             record.result, record.completed = self.call(trial.operation), self.now()
+            self.work_in_the_background()
             self.traffic.turn_to("later")
             for call in trial.then:
                 self.call(call)
+                self.work_in_the_background()
             self.traffic.turn_to("operation")
             self.tick()
             record.ended = self.now()
