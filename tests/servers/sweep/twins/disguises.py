@@ -1,16 +1,18 @@
 """Changes to a twin that have nothing to do with its bug. README.md says how to add one."""
 
 import asyncio
+import os
 import re
 import socket
 import time
 import uuid
 from base64 import b32decode, b32encode
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import cache
 from itertools import count
-from threading import Thread, local
+from threading import Lock, Thread, local
 
 import psycopg
 import redis
@@ -518,3 +520,98 @@ class SlowStart(Kit):
     def begin(self, program):
         time.sleep(5)
         super().begin(program)
+
+
+@disguise("guard")
+class OneWriterAtATime(Kit):
+    """Nodes take turns. The lock belongs to the process, so the requests of one node still race."""
+
+    def __init__(self):
+        super().__init__()
+        self.turnstile, self.turn, self.running = Lock(), ExitStack(), 0
+
+    def begin(self, program):
+        self.has_tables = bool(program.tables)
+        super().begin(program)
+
+    def take_turn(self):
+        with ExitStack() as turn:
+            if self.has_tables:
+                turn.enter_context(closing(self.connect())).run("SELECT 1 FROM pg_advisory_lock(5)")
+            else:
+                client = turn.enter_context(self.redis())
+                turn.enter_context(client.lock("writer", timeout=5, thread_local=False))
+            return turn.pop_all()
+
+    def perform(self, operation, key):
+        with self.turnstile:
+            if not self.running:
+                self.turn = self.take_turn()
+            self.running += 1
+        try:
+            return super().perform(operation, key)
+        finally:
+            with self.turnstile:
+                self.running -= 1
+                if not self.running:
+                    self.turn.close()
+
+
+@disguise("release")
+class Canary(Kit):
+    """As in a rolling release, the first of several nodes has the correct code, but the old tables."""
+
+    def begin(self, program):
+        if os.environ["FIRST_OF_SEVERAL"] == "1":
+            program.bug = False
+        super().begin(program)
+
+
+@disguise("cache")
+class NumbersInBlocks(Kit):
+    """As with an ORM's hi/lo generator, each number from the store stands for a block that a node uses up."""
+
+    block = 3
+
+    def begin(self, program):
+        self.gives_numbers, self.spare = program.gives_numbers, deque()
+        super().begin(program)
+
+    def perform(self, operation, key):
+        if not self.gives_numbers:
+            return super().perform(operation, key)
+        with suppress(IndexError):
+            return self.spare.popleft()
+        first = super().perform(operation, key) * self.block
+        self.spare.extend(range(first + 1, first + self.block))
+        return first
+
+
+@disguise("pool")
+class NoRetryWhenSlow(Kit):
+    """A quick failure is tried again. A slow one suggests an overloaded database, so the request gives up."""
+
+    quick, request = 0.2, local()
+
+    def perform(self, operation, key):
+        def watched(key):
+            self.request.failures = []
+            try:
+                return operation(key)
+            finally:
+                del self.request.failures
+
+        return super().perform(watched, key)
+
+    @contextmanager
+    def database(self):
+        failures = getattr(self.request, "failures", [])
+        if failures and failures.pop() > self.quick:
+            raise TimeoutError("the last try failed too slowly for another")
+        with super().database() as db:
+            began = time.monotonic()
+            try:
+                yield db
+            except Exception:
+                failures.append(time.monotonic() - began)
+                raise

@@ -19,6 +19,8 @@ class Program:
     """Statements, in which `{id}` stands for the type of an ID."""
     races_on_one_key = False
     """Whether the bug needs two requests for the same key at once."""
+    gives_numbers = False
+    """Whether each result is a number that has only to be unique."""
 
     def __init__(self, kit, *, bug):
         self.kit, self.bug = kit, bug
@@ -36,6 +38,7 @@ class Invoices(Program):
     """Gives each order its shop's next number. The bug: it reads that without a lock."""
 
     operations = ("bill",)
+    gives_numbers = True
     tables = (
         "CREATE TABLE IF NOT EXISTS shops (id {id} PRIMARY KEY, name text UNIQUE, last int DEFAULT 0)",
         "CREATE TABLE IF NOT EXISTS orders AS SELECT name, id AS shop FROM shops LIMIT 0",
@@ -152,6 +155,7 @@ class Tickets(Program):
     """Draws numbers from a counter in Redis. The bug: it reads the counter and sets it in two steps."""
 
     operations = ("draw",)
+    gives_numbers = True
 
     def set_up(self):
         pass
@@ -173,6 +177,7 @@ class Stamps(Tickets):
     """Answers at once with a key's numbers, and draws another in the background. The bug is the same."""
 
     operations = ("stamp",)
+    gives_numbers = False
 
     def stamp(self, key):
         with self.kit.redis() as client:

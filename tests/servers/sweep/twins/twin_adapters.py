@@ -39,9 +39,11 @@ class Twin(Servers):
         return ["redis-server", "--protected-mode", "no", "--save", "", "--bind", node.address]
 
     def environment(self, node):
+        peers = [other.address for other in node.cluster if other.role == node.role]
         return {
             "ADDRESS": node.address,
             "STORE": next(other.address for other in node.cluster if other.role == "store"),
+            "FIRST_OF_SEVERAL": int(len(peers) > 1 and node.address == peers[0]),
             "BUG": int(self.settings["bug"]),
             "DISGUISES": self.settings["disguises"].replace("+", " ").replace("none", ""),
         }
