@@ -184,6 +184,15 @@ def test_commands_that_come_together_are_one_step_which_knows_its_lease():
     assert (request.label, request.lease) == ("MULTI; SET a; EXEC", 0.5)
 
 
+@pytest.mark.parametrize("cut", [1, 2])
+def test_a_transaction_of_redis_is_the_same_step_however_it_is_split_into_writes(cut):
+    commands, reader = [resp(b"MULTI"), resp(b"SET", b"a", b"1"), resp(b"EXEC")], ConnectionReader()
+    assert reader.request(b"".join(commands[:cut])).sets_up
+    assert reader.request(b"".join(commands[cut:])).label == "MULTI; SET a; EXEC"
+    _, reply = reader.replies(b"+OK\r\n+QUEUED\r\n*-1\r\n")
+    assert reply.changed_nothing
+
+
 def test_long_statements_that_differ_in_the_middle_keep_different_labels():
     reader, columns = reader_after("PostgreSQL"), b"column, " * 100
     labels = {reader.request(postgres(b"Q", columns + word + columns)).label for word in (b"a", b"b")}

@@ -41,6 +41,8 @@ class Request(NamedTuple):
     """Its arguments as text, in which keys and IDs are looked for. They are never stored."""
     sets_up: bool = False
     """Whether it only sets the connection up or checks it, as a login or a ping does. It is no step."""
+    is_queued: bool = False
+    """Whether the server only keeps it for a later request, as Redis does between MULTI and EXEC."""
 
 
 ANYTHING = "*"

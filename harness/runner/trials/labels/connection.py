@@ -21,7 +21,7 @@ class ConnectionReader:
     """Labels what a client sends, and tells when it is answered. Whatever the bytes are, it raises nothing.
 
     Requests that came in one piece count as one, since no fault fits between them. That is answered when the
-    last of them is.
+    last of them is. Queued requests count with the one that carries them out, in whatever piece they came.
     """
 
     def __init__(self) -> None:
@@ -30,6 +30,7 @@ class ConnectionReader:
         self._protocol: Protocol | None = None
         self._start = b""
         self._unanswered: deque[list[Request]] = deque()
+        self._queued: list[Request] = []
         self._replies: list[Reply] = []
         """Those to the first pieces of `_unanswered`."""
 
@@ -55,7 +56,13 @@ class ConnectionReader:
         if not requests:
             return None
         self._unanswered.append(requests)
-        return _one_request(requests)
+        carried_out: list[Request] = []
+        for request in requests:
+            self._queued.append(request)
+            if not request.is_queued:
+                carried_out += self._queued
+                self._queued = []
+        return _one_request(carried_out)
 
     def replies(self, data: bytes) -> list[Reply]:
         """Take the server's next bytes, and return a reply for each request that they answer, in order."""
@@ -100,7 +107,11 @@ def _one_request(together: list[Request]) -> Request:
 
 
 def _one_reply(requests: list[Request], replies: list[Reply]) -> Reply:
-    pairs = [pair for pair in zip(requests, replies, strict=True) if not pair[0].sets_up]
+    pairs = [
+        (request, reply)
+        for request, reply in zip(requests, replies, strict=True)
+        if not request.sets_up and not request.is_queued
+    ]
     return Reply(
         summary=next((reply.summary for _, reply in reversed(pairs) if reply.summary), ""),
         has_data=any(reply.has_data for _, reply in pairs),

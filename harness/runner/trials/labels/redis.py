@@ -72,7 +72,7 @@ class Redis(Protocol):
         self._commands, self._replies = RespReader(), RespReader()
         self._unanswered: deque[tuple[str, list[bytes]]] = deque()
         self._has_subscribed = self._is_stream = False
-        self._queued_a_write = False
+        self._queued_a_write = self._is_queueing = False
 
     @staticmethod
     def recognises(start: bytes) -> bool:
@@ -96,11 +96,14 @@ class Redis(Protocol):
         self._unanswered.append((command, arguments))
         self._has_subscribed |= command.endswith("SUBSCRIBE")
         self._is_stream |= command in STREAMS
+        self._is_queueing = command == "MULTI" or (self._is_queueing and command not in ("EXEC", "DISCARD"))
         if command in HANDSHAKE or command in STREAMS:
-            return SET_UP
+            return SET_UP._replace(is_queued=self._is_queueing)
         may_write = self._queued_a_write if command == "EXEC" else not READS.fullmatch(command)
         self._queued_a_write = command != "MULTI" and (self._queued_a_write or may_write)
-        return _request(command, arguments)._replace(may_write=may_write, values=b" ".join(arguments))
+        return _request(command, arguments)._replace(
+            may_write=may_write, values=b" ".join(arguments), is_queued=self._is_queueing
+        )
 
     def replies(self, data: bytes) -> list[Reply]:
         if self._is_stream:
