@@ -103,5 +103,7 @@ def _progress(sweep: Sweep) -> str:
         return "learning the steps"
     experiments = sweep.grid.experiments
     done = sum(experiment.result is not Result.NOT_TRIED for experiment in experiments)
-    kinds = dict.fromkeys(found.kind for experiment in experiments for found in experiment.found)
+    in_shared_runs = (found for found in sweep.grid.in_shared_runs if found.is_certain)
+    of_trials = (found for experiment in experiments for found in experiment.found)
+    kinds = dict.fromkeys(found.kind for found in (*of_trials, *in_shared_runs))
     return f"{done:,} of {len(experiments):,} trials  found: {', '.join(kinds) or 'nothing'}"

@@ -17,7 +17,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 from msgspec import Meta, Struct
 
 from ..backends.base import CLIENTS
-from ..support.typed_json import Positive
+from ..support.typed_json import Count, Positive
 
 FaultName: TypeAlias = Literal["hold-request", "hold-reply", "lose-request", "lose-reply", "kill", "stall"]
 HOLD_REQUEST: Final = "hold-request"
@@ -39,6 +39,10 @@ MAX_STALL_SECONDS = 86_400
 RIVAL_SECONDS = 5.0
 """Extra seconds for an overdue rival, unless its messages show that it is blocked."""
 OVERDUE_FACTOR = 2
+
+NodePair: TypeAlias = tuple[Count, Count]
+"""Two nodes by their places, from 0. A place beyond the last node begins again at the first."""
+FIRST_TWO_NODES: NodePair = (0, 1)
 
 Mark: TypeAlias = Literal[
     "request-names-key",
@@ -128,6 +132,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
     If it also `settles`, it waits likewise after each call `before` it, and at its end.
     `takes` is how many seconds the operation or the rival needs at most when nothing holds it up.
+    `nodes` has the node to which the operation goes and that of the rival, among those that clients use.
     `delay` is how many seconds after the start of a hold the rival begins.
     """
 
@@ -141,6 +146,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     settles: bool = False
     rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
     takes: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
+    nodes: NodePair = FIRST_TWO_NODES
     delay: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
 
     def __post_init__(self) -> None:
@@ -161,6 +167,11 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
         running = 3 * self.overdue_after
         stalls = sum(fault.seconds for fault in self.faults)
         return stalls + self.delay + self.rest + running + 2 * RIVAL_SECONDS
+
+    def threads(self, node_count: int) -> tuple[int, int]:
+        """Return the client threads of the operation and of the rival. Thread i uses node i mod the count."""
+        own, rivals = (place % node_count for place in self.nodes)
+        return own, rivals + node_count * (own == rivals)
 
     @property
     def calls(self) -> list[Call]:

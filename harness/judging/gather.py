@@ -62,7 +62,7 @@ class Homes:
 
     def __init__(self, spec: RunSpec, resolved: Resolved, moves: Sequence[int]) -> None:
         self.are_named = can(resolved.system, OWN_CLIENT)
-        self._nodes = resolved.system.served_by(resolved.members(spec))
+        self._nodes = resolved.served(spec)
         self._threads, self._moves = spec.concurrency, moves
 
     def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:

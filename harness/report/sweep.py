@@ -6,6 +6,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..search.sweep.grid import RIVAL_PLACES
 from ..store.directory import RunDirectory, is_run
 from .pages import render
 from .race import Race, race_of, render_race, shorten_step
@@ -69,12 +70,11 @@ def render_sweep_page(verdict: Mapping[str, Any]) -> str:
 
 def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
     """Return the rows under each heading, which names the rivals that were tried."""
-    groups = []
+    groups, places = [], tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
     for name, grouped in groupby(verdict["grid"], key=lambda row: str(row["group"])):
         rows, heading = list(grouped), name
-        if rivals := dict.fromkeys(
-            rival for row in rows for cell in row["cells"].values() for rival in cell["rivals"]
-        ):
+        named = (rival for row in rows for cell in row["cells"].values() for rival in cell["rivals"])
+        if rivals := dict.fromkeys(rival for rival in named if not rival.endswith(places)):
             heading += f" (rivals: {', '.join(rivals)})"
         groups.append((heading, rows))
     return groups

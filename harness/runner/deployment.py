@@ -90,7 +90,7 @@ class SteppedNodes:
             UsageError: the run can't work, or the user has not allowed what it would run.
         """
         spec, workload = self.spec, self.resolved.workload
-        nodes = len(self.resolved.system.served_by(self.resolved.members(spec)))
+        nodes = len(self.resolved.served(spec))
         if issubclass(workload, Converging) and spec.concurrency < nodes:
             raise UsageError(
                 f"The workload {workload.name} ends with a read of every node, so --concurrency must be at "

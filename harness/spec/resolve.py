@@ -62,6 +62,10 @@ class Resolved:
         samples = partial(sample_messages, self.system, self.classes, self.workload, members)
         return Cluster(members, tuple(self.system.leaders), samples)
 
+    def served(self, spec: RunSpec) -> Sequence[str]:
+        """Return the nodes that clients use."""
+        return self.system.served_by(self.members(spec))
+
     def members(self, spec: RunSpec) -> tuple[Member, ...]:
         """Return the members of a run with their settings.
 

@@ -14,7 +14,6 @@ from ...backends.base import CLIENTS
 from ...faults.trials import Call, Trial
 from ..idle_time import MAX_LEG
 from .idle import Polling
-from .stage import RIVAL
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -32,7 +31,7 @@ BACKGROUND_SECONDS = 2 * REST_SECONDS
 JOB_SECONDS = 12.0
 """A job that takes longer to recover is left to the drain, which has the workload's patience."""
 FILLER_AFTER_SECONDS, FILLER_SECONDS = 4.0, 1.0
-FIRST_FILLER = 100_001
+FIRST_FILLER, FILLER_THREAD = 100_001, 1
 
 
 class Quiet:
@@ -121,4 +120,4 @@ class Jobs:
     def _submit_filler(self, f: str) -> None:
         job = f"job-{next(self._fillers)}"
         with self._traffic.for_nobody(job):
-            self._stage.call(Call(f, value=job), RIVAL)
+            self._stage.call(Call(f, value=job), FILLER_THREAD)

@@ -35,7 +35,7 @@ from .checks import TrialChecks
 from .idle import unasked_roles
 from .rivals import has_work, is_blocked
 from .script import KeptHistory, Ordered, Script
-from .stage import OPERATION, RIVAL, Stage
+from .stage import Stage
 from .traffic import Stopped, Traffic
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class TrialDriver:
             return
         phases.interpreter.stop()
         stage, jobs = self._set_the_stage(phases, workload)
-        trials = _Trials(stage, self._traffic, self._log, jobs, self._prepared.resolved.system.recovery)
+        trials = _Trials(stage, self._traffic, self._log, jobs, self._prepared)
         checks = TrialChecks(self._prepared, workload, phases, self._history)
         # The verdict on a run with one fault says all that a check after that trial would.
         needs_checks = sum(bool(trial.faults) for trial in self._trials) > 1
@@ -126,13 +126,18 @@ class TrialDriver:
 
 
 class _Trials:
-    """Runs single trials. After a fault, the system has `recovery` seconds to serve again."""
+    """Runs single trials."""
 
     def __init__(
-        self, stage: Stage, traffic: Traffic, log: TrialLog, jobs: Jobs | None, recovery: float
+        self, stage: Stage, traffic: Traffic, log: TrialLog, jobs: Jobs | None, prepared: Prepared
     ) -> None:
         self._stage, self._traffic, self._log = stage, traffic, log
-        self._jobs, self._recovery = jobs, recovery
+        self._jobs = jobs
+        self._recovery = prepared.resolved.system.recovery
+        """The seconds that the system has after a fault to serve again."""
+        self._node_count = len(prepared.resolved.served(prepared.spec))
+        self._own_thread = self._rival_thread = 0
+        """The clients of the present trial's operation and rival."""
         self._quiet = Quiet(stage, traffic, log)
 
     def run(self, number: int, trial: Trial, *, is_last: bool) -> TrialRecord:
@@ -155,13 +160,14 @@ class _Trials:
     # Step 1
 
     def _prepare(self, number: int, trial: Trial) -> None:
+        self._own_thread, self._rival_thread = trial.threads(self._node_count)
         self._traffic.end()
         if trial.listens:
             self._quiet.listen_at_rest(trial.rest or REST_SECONDS)
         self._traffic.prepare(number, trial)
         for call in trial.before:
             began = self._stage.now()
-            self._stage.call(call, OPERATION)
+            self._stage.call(call, self._own_thread)
             if trial.settles:
                 self._quiet.wait(self._log.between, since=began)
 
@@ -171,7 +177,7 @@ class _Trials:
         record = TrialRecord(began=self._stage.now())
         self._log.trials.append(record)
         self._traffic.begin(record, trial.faults)
-        return record, self._stage.begin(trial.operation, OPERATION)
+        return record, self._stage.begin(trial.operation, self._own_thread)
 
     def _await_first_fault(self, trial: Trial, record: TrialRecord, operation: Ordered) -> Stopped | None:
         """Wait until the first fault has struck or can't any more. Return the message, if it is held."""
@@ -207,14 +213,18 @@ class _Trials:
             return
         stage.pause(trial.delay)
         traffic.turn_to("rival")
-        rival = stage.begin(trial.rival, RIVAL)
+        rival = stage.begin(trial.rival, self._rival_thread)
         stage.wait(lambda: rival.done, trial.overdue_after)
         if operation.outcome == "info" and held.fault.fault != STALL:
             record.unjudged = (
                 f"{trial.operation.f} gave up on the held message before its rival could end; "
                 "give the program longer timeouts"
             )
-        stage.wait(lambda: rival.done or is_blocked(record.messages, stage.now()), RIVAL_SECONDS)
+        on_one_node = trial.nodes[0] == trial.nodes[1]
+        stage.wait(
+            lambda: rival.done or is_blocked(record.messages, stage.now(), on_one_node=on_one_node),
+            RIVAL_SECONDS,
+        )
         record.rival_waited = not rival.done
         if rival.done and trial.listens:
             self._quiet.wait(record.messages)
@@ -243,18 +253,19 @@ class _Trials:
 
     def _look(self, trial: Trial, record: TrialRecord, *, has_raced: bool) -> None:
         """Run the operations that show what the trial has left behind, and that its node still serves."""
-        self._traffic.turn_to("later")
         if trial.rival is not None and not has_raced:
-            self._stage.call(trial.rival, RIVAL)
+            self._traffic.turn_to("rival")
+            self._stage.call(trial.rival, self._rival_thread)
             if trial.settles:
                 self._quiet.wait(record.messages)
-        self._read(trial, record, RIVAL)
-        ended = [self._insist(call, OPERATION, ANSWERED) for call in trial.then]
+        self._traffic.turn_to("later")
+        self._read(trial, record, self._rival_thread)
+        ended = [self._insist(call, self._own_thread, ANSWERED) for call in trial.then]
         answered = {ordered.call.f for ordered in ended if ordered.outcome in ANSWERED}
         for ordered in ended:
             if ordered.call.f not in answered:
                 record.unjudged = f"{ordered.call.f} had no answer afterwards, only {_result_of(ordered)}"
-        self._read(trial, record, OPERATION)
+        self._read(trial, record, self._own_thread)
 
     def _read(self, trial: Trial, record: TrialRecord, thread: int) -> None:
         for call in trial.reads:
@@ -287,7 +298,7 @@ class _Trials:
             stage.pause(MIN_QUIET_SECONDS)
         if record.struck > 1:
             self._await_recovery(trial, record, is_last=is_last)
-            self._read(trial, record, RIVAL)
+            self._read(trial, record, self._rival_thread)
 
 
 def _own_key(trial: Trial, trials: Sequence[Trial]) -> Any:

@@ -17,9 +17,6 @@ if TYPE_CHECKING:
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
 
-MIN_CLIENTS = 2
-"""One for the operation, and one for its rival."""
-
 
 def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
     """Return a run with the clients and the patience that its trials need, if it has any.
@@ -39,9 +36,10 @@ def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
             _check_name(number, "role", fault.at.asker, (*roles, CLIENTS))
             _check_name(number, "role", fault.at.asked, roles)
     patience = round(max(trial.patience for trial in trials) / TIMEOUT_SHARE, 1)
+    last_thread = max(max(trial.threads(len(resolved.served(spec)))) for trial in trials)
     return replace(
         spec,
-        concurrency=max(spec.concurrency, MIN_CLIENTS),
+        concurrency=max(spec.concurrency, last_thread + 1),
         operation_timeout=max(spec.operation_timeout, patience),
     )
 

@@ -19,8 +19,11 @@ BLOCKED_SECONDS = 0.4
 REPEATS_WHEN_BLOCKED = 3
 
 
-def is_blocked(messages: Sequence[Message], now: int) -> bool:
-    """Return whether the rival waits for a database, or asks it the same again and again."""
+def is_blocked(messages: Sequence[Message], now: int, *, on_one_node: bool = False) -> bool:
+    """Return whether the rival waits for a database, or asks it the same again and again.
+
+    On the node of the held operation it may also wait for a mutex or a thread, and then sends nothing.
+    """
     # A service that is slow to answer may be at work. Pollers repeat themselves whatever the rival does.
     services = {message.asker for message in messages}
     pollers = unasked_roles(
@@ -35,6 +38,8 @@ def is_blocked(messages: Sequence[Message], now: int) -> bool:
     ]
     old = [message for message in asked if now - message.sent > BLOCKED_SECONDS * SECOND]
     if any(message.answered is None for message in old):
+        return True
+    if on_one_node and len(old) == len(asked):
         return True
     latest = asked[-REPEATS_WHEN_BLOCKED:]
     is_repeating = len(latest) == REPEATS_WHEN_BLOCKED and len({message.kind for message in latest}) == 1

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from .script import Ordered, Script
     from .traffic import Stopped, Traffic
 
-OPERATION, RIVAL = 0, 1
-"""The threads of the two sides. They prefer different nodes, so that no lock in one process hides a race."""
 TURN_NS = SECOND // 100
 """Tapped messages don't end a poll, so this is how late a fault may strike."""
 DOWN_SECONDS = 0.05

@@ -16,10 +16,10 @@ from .lessons import Purpose
 from .novelty import WRITE_ROUNDS
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ...faults.trials import MessagePoint
-    from ...spec.trial_log import Link, Message, TrialLog
+    from ...spec.trial_log import Link, Message, TrialLog, TrialRecord
     from .operation_runs import OperationRun
     from .scenarios import Lessons, Scenario
 
@@ -97,6 +97,21 @@ def books_of(
     for link in log.links:
         books.update(dict(_entries_of_link(link, log)))
     return +books
+
+
+def unknown_writes_of_rivals(records: Iterable[TrialRecord], books: Books) -> Books:
+    """Return the writes that rivals sent without any fault, and that the books lack.
+
+    One that names no key and came only once may be a slow timer's.
+    """
+    known = {entry[1:] for entry in books}
+    seen = Books()
+    for record in records:
+        for message in record.messages:
+            entry = _entry(Reason.UNSWEPT, message)
+            if message.side == "rival" and message.may_write and entry[1:] not in known:
+                seen[entry] += 1 + message.names_key
+    return Books({entry: count for entry, count in seen.items() if count > 1})
 
 
 def _entry(reason: Reason, message: Message) -> Entry:

@@ -50,6 +50,8 @@ class Calls:
         """The sampled calls, as the workload made them."""
         self.setup: list[Call] = []
         """What a cluster needs once, before any other operation."""
+        self.has_several_nodes = len(usual.resolved.served(usual.spec)) > 1
+        """Whether an operation can be sent to a second node."""
         self._sample()
         self._keys = {name: {repr(call.key) for call in calls} for name, calls in self._samples.items()}
         self._repeats_values = {
@@ -199,6 +201,7 @@ class Calls:
             then=tuple(map(call, script.then)),
             listens=script.listens,
             rest=script.rest,
+            nodes=script.nodes,
         )
 
     def _with_key(self, sample: Call, key: Any, number: int) -> Call:
@@ -211,6 +214,10 @@ class Calls:
 
 class CommandCalls(Calls):
     """The test commands of a compose project. Each is an operation, and chooses its own keys."""
+
+    def __init__(self, usual: Prepared) -> None:
+        super().__init__(usual)
+        self.has_several_nodes = False  # each command has its container
 
     def _sample(self) -> None:
         for node, command in self._options["commands"]:

@@ -9,11 +9,18 @@ from msgspec import Struct, json
 
 from ...errors import UsageError
 from ...faults.plan import Trigger
-from ...faults.trials import MessageFault
+from ...faults.trials import FIRST_TWO_NODES, MessageFault, NodePair
 from ...support.typed_json import from_json, load_json, replace_file
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+RIVAL_PLACES = {
+    (True, False): "on another key",
+    (False, True): "on the same node",
+    (True, True): "on another key and the same node",
+}
+"""The words for a rival, by whether it has a key of its own and whether it shares the operation's node."""
 
 
 class Result(StrEnum):
@@ -47,6 +54,15 @@ class Script(Struct, frozen=True, tag="messages"):
     rest: float = 0.0
     has_two_keys: bool = False
     """Whether the rival has a key of its own, which gets the same calls before and afterwards."""
+    nodes: NodePair = FIRST_TWO_NODES
+
+    @property
+    def named_rival(self) -> str | None:
+        """The rival as the grid names it."""
+        is_apart, is_beside = self.has_two_keys, self.nodes[0] == self.nodes[1]
+        if not (is_apart or is_beside):
+            return self.rival
+        return f"{self.rival} {RIVAL_PLACES[is_apart, is_beside]}"
 
 
 class Crash(Struct, frozen=True, tag="disk"):

@@ -23,13 +23,14 @@ if TYPE_CHECKING:
 REPEATS = 3
 """A message that most of this many trials have is a step. A slow timer's message is in one at most."""
 THOROUGH_REST_SECONDS = 12.0
+FROM_SECOND_NODE = (1, 0)
 
 
 class Purpose(Enum):
     """What a trial is to show."""
 
     FIRST = auto()
-    """It warms the cluster up, and shows what an operation does only the first time."""
+    """It warms a node up, and shows what an operation does only the first time."""
     ALONE = auto()
     """The steps of an operation on a fresh key."""
     OWN_KEY = auto()
@@ -38,6 +39,8 @@ class Purpose(Enum):
     """The steps that need one earlier operation, and whether that changes the result."""
     REPLAY = auto()
     """The steps that need several. The workload's calls on a key are made in its own order."""
+    SECOND_NODE = auto()
+    """Whether another node does the same. It may have another role in a protocol, or another build."""
 
 
 class Exercise(NamedTuple):
@@ -68,6 +71,12 @@ def exercises(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: bo
         for earlier in calls.on_same_key(name)
     ]
     planned += _replays(calls, before, listens=is_thorough)
+    if calls.has_several_nodes:
+        planned += [
+            Exercise(purpose, Script(name, before[name], listens=True, nodes=FROM_SECOND_NODE))
+            for purpose in (Purpose.FIRST, Purpose.SECOND_NODE)
+            for name in calls.names
+        ]
     # The last one waits, or what the others have left to workers would never be heard.
     purpose, script = planned.pop()
     return [*planned, Exercise(purpose, replace(script, listens=True))]

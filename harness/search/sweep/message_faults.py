@@ -59,7 +59,7 @@ class MessageFaults:
         # On a new cluster, the steps are those that come besides the usual ones.
         is_library = scenario.script.is_first or sum(point.asker == CLIENTS for point in scenario.steps) > 1
         for point in scenario.steps:
-            # Holding a reply is much like holding the next request, so other keys get only one kind of hold.
+            # Holding a reply is much like holding the next request, so further races get one kind of hold.
             first_hold = next((name for name in self._faults_at(point) if name in HOLDS), None)
             for name in self._faults_at(point):
                 if point.asker == CLIENTS and not is_library and name != trials.LOSE_REPLY:
@@ -69,10 +69,9 @@ class MessageFaults:
                     seconds = stall
                 fault = MessageFault(name, point, seconds)
                 for rival in _rivals_for(name, scenario):
-                    yield _experiment(scenario, fault, rival)
+                    yield _experiment(scenario, replace(scenario.script, rival=rival), fault)
                 if name == first_hold:
-                    for rival in scenario.rivals_on_other_keys:
-                        yield _experiment(scenario, fault, rival, has_two_keys=True)
+                    yield from (_experiment(scenario, script, fault) for script in _further_races(scenario))
 
     def _faults_at(self, point: MessagePoint) -> list[FaultName]:
         impossible: list[FaultName] = []
@@ -109,16 +108,30 @@ class MessageFaults:
                     yield Experiment(group=group, step=str(point), fault=name, how=how)
 
 
-def _experiment(
-    scenario: Scenario, fault: MessageFault, rival: str | None, *, has_two_keys: bool = False
-) -> Experiment:
+def _experiment(scenario: Scenario, script: Script, fault: MessageFault) -> Experiment:
     return Experiment(
         group=scenario.title,
         step=str(fault.at),
         fault=fault.fault,
-        rival=f"{rival} on another key" if has_two_keys else rival,
-        how=replace(scenario.script, rival=rival, faults=(fault,), has_two_keys=has_two_keys),
+        rival=script.named_rival,
+        how=replace(script, faults=(fault,)),
     )
+
+
+def _further_races(scenario: Scenario) -> Iterator[Script]:
+    """Yield the rivals on another key, and those on the operation's own node.
+
+    A lock for each key, or for each node, hides a race from the usual rival. Some of these hold the message
+    on the second node, so that each step is held on two nodes at no further cost.
+    """
+    script, own, second = scenario.script, scenario.script.nodes[0], scenario.second_node
+    apart = [replace(script, rival=rival, has_two_keys=True) for rival in scenario.rivals_on_other_keys]
+    if second is None:
+        yield from apart
+        return
+    yield from (replace(one, nodes=(second, 1 - second)) for one in apart)
+    yield from (replace(script, rival=rival, nodes=(second, second)) for rival in scenario.rivals)
+    yield from (replace(one, nodes=(own, own)) for one in apart)
 
 
 def _recovery_steps(

@@ -21,7 +21,7 @@ from ...verdict import Cause
 from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_unread
 from .background_writes import background_writes_add_up
 from .beats import Timers
-from .books import Books, Entry, Reason, books_of
+from .books import Books, Entry, Reason, books_of, unknown_writes_of_rivals
 from .calls import calls_of
 from .declared import read_declared
 from .lessons import Exercise, exercises
@@ -123,15 +123,24 @@ class MessageSteps(Steps):
         if problem:
             self._step_back(problem, was_invalid=bool(verdict["violations"]))
             return []
-        if lesson is Lesson.STEPS:
-            if not self._learn_steps(log, run):
-                self._is_thorough, self._lesson = True, Lesson.STEPS
-                return []
-            if self._controls():
-                self._lesson = Lesson.CONTROLS
-                return []
+        is_enough = self._learn_steps(log, run) if lesson is Lesson.STEPS else self._check_rivals(log)
+        if not is_enough:
+            self._is_thorough, self._lesson = True, Lesson.STEPS
+            return []
+        if lesson is Lesson.STEPS and self._controls():
+            self._lesson = Lesson.CONTROLS
+            return []
         self.doubts += self._doubts_on_steps
         return self._learned
+
+    def _check_rivals(self, controls: TrialLog) -> bool:
+        """Doubt each write that only a rival sent. Return False if a thorough look may explain it."""
+        scripts = zip(self._controls(), controls.trials, strict=False)
+        # `sweeps` may name a rival that is no operation of the workload, and so has no steps.
+        records = (record for script, record in scripts if script.rival in self._calls.names)
+        unknown = unknown_writes_of_rivals(records, self._books)
+        self._doubts_on_steps += doubts_of(unknown)
+        return self._is_thorough or not unknown
 
     def _controls(self) -> list[Script]:
         """Return the trials without their faults. An operation that nothing follows has been run already."""

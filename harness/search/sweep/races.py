@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from ...faults.trials import STALL
+from msgspec.structs import replace
+
+from ...faults.trials import FIRST_TWO_NODES, STALL
 from .grid import Result
 from .message_faults import script_of
 
@@ -30,7 +32,11 @@ class Races:
     """What rivals do when nothing is in their way, from the `runs` of a lesson and its `scenarios`."""
 
     def __init__(self, runs: Sequence[OperationRun] = (), scenarios: Sequence[Scenario] = ()) -> None:
-        self._may_fail = {run.script.operation for run in runs if run.record.outcome != "ok"}
+        self._may_fail = {
+            run.script.operation
+            for run in runs
+            if run.record.outcome != "ok" and run.script.nodes == FIRST_TWO_NODES
+        }
         self._usual: dict[str, set[MessagePoint]] = {}
         """What an operation waits for: by a scenario's title, and by its own name on a fresh key."""
         for scenario in scenarios:
@@ -57,8 +63,9 @@ def doubts_on_rivals(experiments: Sequence[Experiment]) -> Iterator[str]:
     """Yield a sentence for each rival that failed in all its races with an operation."""
     pairs = defaultdict(list)
     for experiment in experiments:
-        if experiment.rival is not None:
-            pairs[script_of(experiment).operation, experiment.rival].append(experiment)
+        script = replace(script_of(experiment), nodes=FIRST_TWO_NODES)  # a node may refuse a second request
+        if script.rival is not None:
+            pairs[script.operation, script.named_rival].append(experiment)
     for (operation, rival), own in pairs.items():
         if all(experiment.result is Result.OK and experiment.rival_failed for experiment in own):
             yield (

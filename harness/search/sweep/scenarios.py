@@ -22,7 +22,7 @@ from ...runner.trials.idle import Polling
 from ...runner.trials.labels.base import ANYTHING
 from .beats import Timers
 from .grid import Script
-from .lessons import REPEATS, Purpose
+from .lessons import FROM_SECOND_NODE, REPEATS, Purpose
 from .novelty import READ_ROUNDS, WRITE_ROUNDS, KnownSteps
 from .operation_runs import OperationRun, Steps, guessed_steps
 
@@ -51,6 +51,9 @@ class Scenario:
     lease: float
     awaited: frozenset[MessagePoint]
     """The kinds of request that always came before the operation ended."""
+    second_node: int | None
+    """Where its further races are run: the next node if that does the same, or else its own. None if there is
+    only one."""
 
     @property
     def background(self) -> set[MessagePoint]:
@@ -62,6 +65,8 @@ class Scenario:
         title = self.script.operation
         if self.script.before:
             title += f" after {', '.join(self.script.before)}"
+        if self.script.nodes == FROM_SECOND_NODE:
+            title += " on the second node"
         return f"{title}, on a new cluster" if self.script.is_first else title
 
 
@@ -92,9 +97,9 @@ class Lessons:
         """What any operation causes on a fresh key. Workers may send it late, during the next trial."""
 
     def _is_settled(self, purpose: Purpose) -> bool:
-        return purpose in (Purpose.ALONE, Purpose.OWN_KEY) or (
-            self._is_thorough and purpose is not Purpose.FIRST
-        )
+        if purpose in (Purpose.AFTER, Purpose.REPLAY):
+            return self._is_thorough
+        return purpose is not Purpose.FIRST
 
     def is_caused(self, message: Message, run: OperationRun) -> bool:
         """Return whether a message bears a sign of a run's operation, or can't be a timer's."""
@@ -174,7 +179,8 @@ class Lessons:
         usual = self._usual_steps(alone)
         known = KnownSteps(usual)
         yield self._scenario(alone[0].script, usual, alone)
-        later = {run: self._steps_of(run) for run in self._runs(name, Purpose.AFTER, Purpose.REPLAY)}
+        runs = self._runs(name, Purpose.AFTER, Purpose.REPLAY, Purpose.SECOND_NODE)
+        later = {run: self._steps_of(run) for run in runs}
         for run, steps in later.items():
             if self._is_evidence(run, known.new_steps(steps)) or known.skips_earlier_request(steps):
                 known.add(steps)
@@ -185,7 +191,9 @@ class Lessons:
                 known.add(steps)
                 yield self._scenario(self._way_to(run), dict.fromkeys(rounds, True), [run])
         for run in self._runs(name, Purpose.FIRST):
-            if self._is_evidence(run, news := known.new_writes(self._steps_of(run))):
+            steps = self._steps_of(run)
+            if self._is_evidence(run, news := known.new_writes(steps)):
+                known.add(steps)
                 yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True), [run])
 
     def _usual_steps(self, runs: Sequence[OperationRun]) -> Steps:
@@ -264,7 +272,15 @@ class Lessons:
             finals = {call.f for call in self._calls.finals}.difference(self._calls.names)
             rivals, reads = self._declared[name].rivals, ()
             then = tuple(other for other in self._declared[name].then if other not in finals)
-        script = Script(name, way.before, reads=reads, then=then, samples=way.samples, is_first=way.is_first)
+        script = Script(
+            name,
+            way.before,
+            reads=reads,
+            then=then,
+            samples=way.samples,
+            is_first=way.is_first,
+            nodes=way.nodes,
+        )
         lease = max((message.lease for message in self._messages(name)), default=0.0)
         awaited = (frozenset(message.kind for message in filter(run.may_await, run.messages)) for run in runs)
         on_other_keys = tuple(
@@ -274,7 +290,26 @@ class Lessons:
             and self._calls.has_several_keys(name)
             and self._calls.has_several_keys(rival)
         )
-        return Scenario(script, steps, rivals, on_other_keys, lease, frozenset.intersection(*awaited))
+        return Scenario(
+            script,
+            steps,
+            rivals,
+            on_other_keys,
+            lease,
+            frozenset.intersection(*awaited),
+            self._second_node(way),
+        )
+
+    def _second_node(self, way: Script) -> int | None:
+        if not self._calls.has_several_nodes:
+            return None
+        (run,) = self._runs(way.operation, Purpose.SECOND_NODE)
+        usual = (
+            {message.kind for _, message in alone.points if alone.may_await(message)}
+            for alone in self._runs(way.operation, Purpose.ALONE)
+        )
+        is_alike = set.intersection(*usual) <= {message.kind for message in run.messages}
+        return 1 if is_alike and not way.is_first else way.nodes[0]
 
     def _messages(self, name: str) -> list[Message]:
         return [

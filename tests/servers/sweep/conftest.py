@@ -13,9 +13,15 @@ from .wire import ADAPTER, Wire
 def learn(monkeypatch):
     """Return a function that gives a program's steps, each with its mark, and the doubts."""
 
-    def learned(program, tick=lambda wire: None, workload="Orders", faults=("lose-reply",)):
+    def learned(program, tick=lambda wire: None, workload="Orders", faults=("lose-reply",), nodes=1):
         usual = prepare(
-            RunOptions(f"{ADAPTER}:Shop", workload=f"{ADAPTER}:{workload}", faults=(), on="local")
+            RunOptions(
+                f"{ADAPTER}:Shop",
+                workload=f"{ADAPTER}:{workload}",
+                faults=(),
+                on="local",
+                nodes=f"app={nodes}",
+            )
         )
         steps, lessons = messages.MessageSteps(usual, faults, None), 0
         while (plan := steps.next_lesson()) is not None:

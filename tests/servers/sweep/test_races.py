@@ -1,10 +1,13 @@
-"""A rival that was turned away has not raced. It is tried later, and counted if it fails again."""
+"""Where rivals run, and what becomes of one that was turned away. The programs run on the made-up wire."""
 
 import pytest
+from msgspec.structs import replace
 
+from splitbrain.runner.trials.rivals import is_blocked
 from splitbrain.search.sweep import messages
 from splitbrain.search.sweep.grid import Result
 from splitbrain.spec.trial_log import Message, TrialLog, TrialRecord
+from splitbrain.systems.contract import SECOND
 
 USUAL = ("POST /order", "SET guard:?", "INCR count:?")
 
@@ -52,3 +55,42 @@ def test_failed_rivals_are_counted_and_one_that_never_got_in_is_a_doubt(learned,
     trials[0].rival_failed = not got_in_once
     assert bool(learned.sweep.doubts_on(trials)) == (not got_in_once)
     assert f"In {len(trials) - got_in_once} of the trials" in learned.sweep.caveats(trials)[0]
+
+
+def test_each_step_is_raced_on_two_nodes_and_within_each_of_them(learn):
+    learned = learn(lambda wire, f, key: wire.ask("INCR total"), faults=("hold-request",), nodes=2)
+    trials = learned.sweep.plan(learned.experiments).trials[1:]
+    assert {one.rival: trial.threads(2) for one, trial in zip(learned.experiments, trials, strict=True)} == {
+        "order": (0, 1),
+        "order on another key": (1, 0),
+        "order on the same node": (1, 3),
+        "order on another key and the same node": (0, 2),
+    }
+
+
+def test_a_second_node_that_sends_other_requests_gets_rows_of_its_own(learn):
+    def program(wire, f, key):
+        wire.ask("SET total 1" if wire.node else "INCR total")
+
+    learned = learn(program, faults=("hold-request",), nodes=2)
+    assert {(one.group, one.step, one.how.nodes[0]) for one in learned.experiments} == {
+        ("order", "app > redis: INCR total", 0),
+        ("order on the second node", "app > redis: SET total", 1),
+    }
+    assert learned.doubts == ""
+
+
+def test_a_write_that_only_a_rival_sends_without_any_fault_is_a_doubt(learn):
+    def program(wire, f, key):
+        wire.ask(f"INCR {key}")
+        if wire.state.setdefault(key, wire.node) != wire.node:
+            wire.ask(f"SET owner:{key} me")
+
+    learned = learn(program, faults=("hold-request",), nodes=2)
+    assert "`app > redis: SET owner:?` may write, and was not swept" in learned.doubts
+
+
+@pytest.mark.parametrize("on_one_node", [True, False])
+def test_a_silent_rival_seems_blocked_only_on_the_node_of_the_held_operation(on_one_node):
+    messages = [of_the_rival("POST /order"), replace(of_the_rival("INCR count:?"), side="operation")]
+    assert is_blocked(messages, SECOND, on_one_node=on_one_node) == on_one_node

@@ -22,7 +22,8 @@ ADAPTER, ROLES = Path(__file__).with_name("made_up_shop.py"), ("app", "worker", 
 class Wire:
     """Runs the trials of a lesson as the driver does. `tick` is what the cluster sends at rest.
 
-    A program may add functions to `afterwards`, which are called once it has answered.
+    A program may add functions to `afterwards`, which are called once it has answered. `node` is the
+    place of the node that it runs on.
     """
 
     def __init__(self, program, tick):
@@ -66,6 +67,7 @@ class Wire:
                     self.tick()
                 self.log.idle = self.log.between[before:]
             self.traffic.prepare(number, trial)
+            self.node = trial.nodes[0]
             for call in trial.before:
                 self.call(call)
                 if trial.settles or not trial.listens:
@@ -74,6 +76,11 @@ class Wire:
             self.traffic.begin(record, ())
             record.result, record.completed = self.call(trial.operation), self.now()
             self.work_in_the_background()
+            if trial.rival is not None:
+                self.traffic.turn_to("rival")
+                self.node = trial.nodes[1]
+                self.call(trial.rival)
+                self.node = trial.nodes[0]
             self.traffic.turn_to("later")
             for call in trial.then:
                 self.call(call)

@@ -24,7 +24,7 @@ MOST_SECONDS = 600
 """A sweep that needs longer counts as UNKNOWN."""
 SEED, SHARE_DISGUISED = 1, 0.5
 """A twin has a disguise of each group with this probability."""
-SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start"), 0.15
+SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start", "cache"), 0.15
 """These multiply the time of a sweep, so fewer twins wear them."""
 
 pytestmark = [
@@ -106,6 +106,9 @@ def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
         ("Invoices", True, "LockPerKey", {False}),
         ("Parcels", True, "NoDoubleClicks", {False}),
         ("Payments", True, "RetryBudget", {False}),
+        ("Tickets", True, "OneWriterAtATime", {False}),
+        ("Tickets", True, "Canary", {False}),
+        ("Parcels", True, "Canary", {False}),
         ("Stamps", True, "Pooled", {False}),
         ("Stamps", False, "Pooled", {True}),
     ],
