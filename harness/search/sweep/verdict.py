@@ -80,6 +80,8 @@ def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> 
         advice = "The sweep was stopped early. Add --resume to go on."
         if not counts[Result.NOT_TRIED]:
             advice = "Add --resume to try them again."
+            if counts[Result.NOT_REACHED]:
+                advice += " If a step comes only on some calls, as behind a cache, let it come on each."
         yield f"Of {len(experiments):,} trials, some prove nothing: {listed(lacking)}. {advice}"
     yield from sweep.steps.doubts_on(experiments)
     for experiment in {experiment.why: experiment for experiment in experiments if experiment.why}.values():

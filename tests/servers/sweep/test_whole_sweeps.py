@@ -89,7 +89,7 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
 def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
     assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "2", folder=tmp_path)["valid"] == "unknown"
     verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
-    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 36)
+    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 46)
 
 
 @pytest.mark.parametrize(

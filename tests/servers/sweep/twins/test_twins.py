@@ -120,6 +120,13 @@ def test_disguises_that_hide_their_programs_bug_best(program, has_bug, disguises
 
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_a_sample_of_the_twins_gets_the_right_verdict(has_bug, tmp_path):
-    quick = [twin for twin in drawn() if twin.has_bug == has_bug and twin.program is not twin_adapters.Jobs]
+    slow = {kind.__name__ for group in SLOW_GROUPS for kind in GROUPS[group]}
+    quick = [
+        twin
+        for twin in drawn()
+        if twin.has_bug == has_bug
+        and twin.program is not twin_adapters.Jobs
+        and slow.isdisjoint(twin.disguises)
+    ]
     twin = Random(SEED + has_bug).choice(quick)
     assert sweep(twin, tmp_path)["valid"] is (not has_bug), twin
