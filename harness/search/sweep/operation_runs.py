@@ -127,8 +127,9 @@ class OperationRun:
         return not self.is_settled and not self.may_await(message)
 
     def round_of(self, message: Message) -> int:
-        """Return how many requests with its label a message's node had sent for the operation by then."""
-        alike = (one for _, one in self.points if (one.kind, one.node) == (message.kind, message.node))
+        """Return how many requests with its label a message's node had sent by then, in the same call."""
+        of_its_call = self.polling.steps(one for one in self.messages if one.side == message.side)
+        alike = (one for _, one in of_its_call if (one.kind, one.node) == (message.kind, message.node))
         return sum(one.sent <= message.sent for one in alike)
 
     @cached_property

@@ -135,3 +135,12 @@ def test_a_write_that_only_the_second_call_of_a_new_cluster_sends_is_a_doubt(lea
             wire.ask(f"DEL {key}")
 
     assert "`app > redis: DEL ?` may write, and was not swept" in learn(program).doubts
+
+
+def test_the_rounds_of_the_call_after_an_operation_are_counted_from_its_own_start(learn):
+    def program(wire, f, key):
+        wire.ask(f"DEL {key}", b":1\r\n")
+        wire.ask(f"DEL {key}", b":0\r\n")
+
+    learned = learn(program)
+    assert (learned.doubts, learned.lessons) == ("", 1)
