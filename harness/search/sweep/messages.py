@@ -143,8 +143,15 @@ class MessageSteps(Steps):
         return self._is_thorough or not unknown
 
     def _controls(self) -> list[Script]:
-        """Return the trials without their faults. An operation that nothing follows has been run already."""
-        scripts = (replace(script_of(experiment), faults=()) for experiment in self._learned)
+        """Return the trials without their faults.
+
+        An operation that nothing follows has been run already. A race on one node has the usual calls.
+        """
+        scripts = (
+            replace(script, faults=())
+            for script in map(script_of, self._learned)
+            if script.nodes[0] != script.nodes[1]
+        )
         return list(
             dict.fromkeys(script for script in scripts if script.rival or script.reads or script.then)
         )

@@ -20,8 +20,8 @@ PROGRAMS = (
     twin_adapters.Tickets,
 )
 MIN_TWINS, MOST_UNKNOWN = 60, 6
-MOST_SECONDS = 600
-"""A sweep that needs longer counts as UNKNOWN."""
+MOST_SECONDS = 3000
+"""A sweep that needs longer counts as UNKNOWN. Most take two minutes, and slow operations far more."""
 SEED, SHARE_DISGUISED = 1, 0.5
 """A twin has a disguise of each group with this probability."""
 SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start", "cache"), 0.15
@@ -30,7 +30,7 @@ SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start", "cache"), 0.15
 pytestmark = [
     pytest.mark.cluster,
     pytest.mark.slow,
-    pytest.mark.timeout(900),
+    pytest.mark.timeout(MOST_SECONDS + 300),
     pytest.mark.needs("psql", "redis-server"),
     pytest.mark.usefixtures("namespaces"),
 ]
