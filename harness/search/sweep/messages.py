@@ -174,7 +174,8 @@ class MessageSteps(Steps):
         lessons = Lessons(self._calls, self._declared, self._exercises(), log)
         scenarios = {name: list(lessons.scenarios(name)) for name in self._calls.names}
         every = [scenario for own in scenarios.values() for scenario in own]
-        self._learned = [experiment for scenario in every for experiment in self._faults.at_steps(scenario)]
+        in_order = sorted(every, key=lambda scenario: scenario.only_reads)  # the sweep may be stopped early
+        self._learned = [experiment for one in in_order for experiment in self._faults.at_steps(one)]
         tried = {(script.operation, script.faults[0].at) for script in map(script_of, self._learned)}
         books = books_of(log, lessons, every, tried)
         self._timers, self._pace = lessons.timers, Pace(lessons.runs, has_jobs=self._has_jobs)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ...backends.base import CLIENTS
 from ...faults.trials import FOLLOWS_OPERATION, NAMES_OTHER_KEY, REQUEST_NAMES_KEY, Mark
 from ...runner.trials.idle import Polling
 from ...runner.trials.labels.base import ANYTHING
@@ -59,6 +60,11 @@ class Scenario:
     def background(self) -> set[MessagePoint]:
         """The kinds of step that the operation may not wait for, and that more than a weak sign picks out."""
         return {step.kind for step in self.steps if step.only != FOLLOWS_OPERATION} - self.awaited
+
+    @property
+    def only_reads(self) -> bool:
+        """Whether nothing but our client's own request may write, as when an operation is refused."""
+        return not any(writes and step.asker != CLIENTS for step, writes in self.steps.items())
 
     @property
     def title(self) -> str:
@@ -129,7 +135,7 @@ class Lessons:
                 own = self._steps_of(run)
                 only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
                 # A timer's request may have come, or a usual one may be picked out by another mark.
-                has_news = all(KnownSteps(steps).new_steps(own) for steps in fresh)
+                has_news = self._is_thorough and all(KnownSteps(steps).new_steps(own) for steps in fresh)
                 if not has_news and not self._has_new_result(run):
                     continue
                 writes_more = any(own[point] for point in only_there) and self._has_new_result(run)

@@ -1,5 +1,7 @@
 """A write is not excused because a step has its label. The programs run on the made-up wire."""
 
+from itertools import count
+
 import pytest
 
 from .test_traffic import NIL, resp
@@ -144,3 +146,29 @@ def test_the_rounds_of_the_call_after_an_operation_are_counted_from_its_own_star
 
     learned = learn(program)
     assert (learned.doubts, learned.lessons) == ("", 1)
+
+
+def test_operations_are_tried_where_they_write_before_where_they_are_refused(learn):
+    groups = dict.fromkeys(one.group for one in learn(advances, workload="Parcels").experiments)
+    assert list(groups) == ["create", "pay after create", "ship after create, pay", "pay", "ship"]
+
+
+def test_a_slow_timer_that_falls_on_the_workloads_own_key_does_not_cost_the_fresh_ones(learn):
+    looks = count()
+
+    def program(wire, f, key):
+        wire.ask(f"SET {key} 1")
+        if len(key) < 6 and next(looks) == 0:
+            wire.ask("INCR beats")
+
+    learned = learn(program)
+    assert (learned.doubts, learned.sweep.remarks, learned.lessons) == ("", [], 2)
+
+
+def test_a_write_that_only_the_workloads_own_keys_cause_is_swept_on_those(learn):
+    def program(wire, f, key):
+        wire.ask(f"SET {key} 1")
+        if len(key) < 6:
+            wire.ask("INCR known")
+
+    assert groups_of(learn(program), "app > redis: INCR known") == {"order"}
