@@ -73,6 +73,13 @@ def doubts_of(books: Books) -> Iterator[str]:
             )
 
 
+def sentence_on_rivals_write(entry: Entry) -> str:
+    return (
+        f"`{entry.asker} > {entry.asked}: {entry.label}` may write, and was not swept: only a rival sent it. "
+        "Let an operation cause it on every node, or name that one's set-up in `sweeps`."
+    )
+
+
 def sentence_on_unread(entry: Entry) -> str:
     sentence = f"What {entry.asker} asks of {entry.asked} was not swept: it is {entry.label}."
     if entry.label == "TLS":

@@ -99,19 +99,21 @@ def books_of(
     return +books
 
 
-def unknown_writes_of_rivals(records: Iterable[TrialRecord], books: Books) -> Books:
+def unknown_writes_of_rivals(records: Iterable[TrialRecord], books: Books) -> list[Entry]:
     """Return the writes that rivals sent without any fault, and that the books lack.
 
     One that names no key and came only once may be a slow timer's.
     """
     known = {entry[1:] for entry in books}
-    seen = Books()
+    seen, keyed = Books(), set()
     for record in records:
         for message in record.messages:
             entry = _entry(Reason.UNSWEPT, message)
             if message.side == "rival" and message.may_write and entry[1:] not in known:
-                seen[entry] += 1 + message.names_key
-    return Books({entry: count for entry, count in seen.items() if count > 1})
+                seen[entry] += 1
+                if message.names_key:
+                    keyed.add(entry)
+    return [entry for entry, count in seen.items() if count > 1 or entry in keyed]
 
 
 def _entry(reason: Reason, message: Message) -> Entry:

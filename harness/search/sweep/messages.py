@@ -18,7 +18,7 @@ from ...judging.trials import TRIALS_RAN
 from ...runner.trials.idle import Polling
 from ...spec.trial_log import TrialLog, TrialRecord, read_trials
 from ...verdict import Cause
-from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_unread
+from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_rivals_write, sentence_on_unread
 from .background_writes import background_writes_add_up
 from .beats import Timers
 from .books import Books, Entry, Reason, books_of, unknown_writes_of_rivals
@@ -139,7 +139,7 @@ class MessageSteps(Steps):
         # `sweeps` may name a rival that is no operation of the workload, and so has no steps.
         records = (record for script, record in scripts if script.rival in self._calls.names)
         unknown = unknown_writes_of_rivals(records, self._books)
-        self._doubts_on_steps += doubts_of(unknown)
+        self._doubts_on_steps += map(sentence_on_rivals_write, unknown)
         return self._is_thorough or not unknown
 
     def _controls(self) -> list[Script]:

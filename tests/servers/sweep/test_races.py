@@ -87,7 +87,7 @@ def test_a_write_that_only_a_rival_sends_without_any_fault_is_a_doubt(learn):
             wire.ask(f"SET owner:{key} me")
 
     learned = learn(program, faults=("hold-request",), nodes=2)
-    assert "`app > redis: SET owner:?` may write, and was not swept" in learned.doubts
+    assert "`app > redis: SET owner:?` may write, and was not swept: only a rival sent it" in learned.doubts
 
 
 @pytest.mark.parametrize("on_one_node", [True, False])
