@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import glob
 import json
 import shutil
 from collections import Counter
@@ -194,10 +195,11 @@ def keep(campaign: Campaign, run: Run, *, often: bool) -> Run:
 def clear(work: Path) -> None:
     """Remove the directories of runs that were in progress when the campaign ended.
 
-    A real run outlives a killed campaign and would disturb new runs, so this waits for it.
+    A real run outlives a killed campaign and would disturb new runs, so this waits for it. The workers of
+    simulated runs outlive it too, and remove their own directories while this looks at them.
     """
-    for path in work.glob("*/*/*/run.json"):
-        while RunDirectory(path.parent).is_going_on():
+    for path in glob.glob("*/*/*/run.json", root_dir=work):  # noqa: PTH207  Path.glob raises if a folder goes
+        while RunDirectory((work / path).parent).is_going_on():
             sleep(0.2)
     shutil.rmtree(work, ignore_errors=True)
 

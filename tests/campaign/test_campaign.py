@@ -2,9 +2,11 @@
 
 import datetime as dt
 import json
+import os
 import re
 import subprocess
 import sys
+import threading
 from collections import Counter
 from http import HTTPStatus
 from pathlib import Path
@@ -12,10 +14,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.campaign.execute import keep_record, open_campaign
+from splitbrain.campaign.execute import clear, keep_record, open_campaign
 from splitbrain.campaign.journal import Journal, read_runs
 from splitbrain.main import main
-from splitbrain.store.directory import is_run
+from splitbrain.store.directory import create_run, is_run
 from splitbrain.store.run_journals import Run
 from splitbrain.web.site import Site
 
@@ -34,7 +36,9 @@ def campaign(tmp_path, capfd, monkeypatch):
         (tmp_path / "night.toml").write_text(f"seed = 0\n{plan}")
         allowed = ["--allow", str(EXAMPLES)]
         code = main(["campaign", "night.toml", "--jobs", "2", "--json", *allowed, *words])
-        return code, json.loads(capfd.readouterr().out)
+        printed = capfd.readouterr()
+        assert printed.out, printed.err
+        return code, json.loads(printed.out)
 
     return carry_out
 
@@ -115,6 +119,33 @@ def test_a_campaign_that_is_killed_goes_on_and_repeats_no_run(tmp_path, campaign
     assert summary["runs"] == 60
     kept = [each for each in (tmp_path / "store" / "kv").iterdir() if is_run(each) and not each.is_symlink()]
     assert len(kept) == sum("where" in each for each in runs_of(summary))
+
+
+def test_the_work_of_a_killed_campaign_is_cleared_while_its_workers_remove_theirs(tmp_path, monkeypatch):
+    work = tmp_path / "work"
+    (work / "48-a" / "kv" / "run").mkdir(parents=True)
+    scandir = os.scandir
+
+    def scan_just_too_late(path):
+        if str(path).endswith("48-a"):
+            os.removedirs(work / "48-a" / "kv" / "run")
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", scan_just_too_late)
+    clear(work)
+    assert not work.exists()
+
+
+def test_a_campaign_waits_for_a_real_run_that_has_outlived_it(tmp_path):
+    run = create_run(tmp_path / "work" / "0-a", "kv", 0, NOW)
+    run.write("run.json", {})
+    clearing = threading.Thread(target=clear, args=(tmp_path / "work",))
+    clearing.start()
+    clearing.join(0.3)
+    was_kept = run.path.exists()
+    run.release()
+    clearing.join()
+    assert (was_kept, run.path.exists()) == (True, False)
 
 
 @pytest.mark.slow
