@@ -63,7 +63,7 @@ MEANINGS = {
     Reason.SET_UP: "Logins, pings and other upkeep of connections",
     Reason.PUSHED: "Messages that a server pushed",
     Reason.UNRECORDED: "Requests that came after hundreds of the same",
-    Reason.AFTER_A_FAULT: "Requests that came only in trials with a fault, and got no second fault",
+    Reason.AFTER_A_FAULT: "Requests that came only after a fault or in a race, and got no fault of their own",
 }
 IN_BYTES = (Reason.UNREAD, Reason.UNREAD_OUTSIDE)
 DOUBTS = (Reason.UNSWEPT, Reason.AMBIGUOUS, Reason.LONG_LOOP, Reason.UNREAD)

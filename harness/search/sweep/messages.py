@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum, auto
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -26,6 +27,7 @@ from .calls import calls_of
 from .declared import read_declared
 from .lessons import Exercise, exercises
 from .message_faults import MessageFaults, script_of
+from .occasional import OccasionalSteps, remark_on_occasional_steps
 from .pace import Pace
 from .races import LATE_RIVAL_SECONDS, Races, doubts_on_rivals, remarks_on_rivals
 from .scenarios import Lessons, Scenario
@@ -39,6 +41,8 @@ if TYPE_CHECKING:
     from .grid import Experiment, Script
 
 LOAD_SECONDS = 3.0
+BATCH_SECONDS = 120.0
+"""How long the calls of one run's trials may take. Beside that, the start of a cluster costs little."""
 UNEXPLAINED = (Reason.UNSWEPT, Reason.AMBIGUOUS, Reason.UNRELATED)
 
 
@@ -79,6 +83,7 @@ class MessageSteps(Steps):
         self._owed: dict[str, set[MessagePoint]] = {}
         """The steps for whose sake fresh keys were given up."""
         self._polling, self._timers, self._pace, self._races = Polling(()), Timers(), Pace(), Races()
+        self._occasional = OccasionalSteps()
         self._usual: set[MessagePoint] = set()
         self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
         self._recovery_kinds: set[MessagePoint] = set()
@@ -140,6 +145,8 @@ class MessageSteps(Steps):
         records = (record for script, record in scripts if script.rival in self._calls.names)
         unknown = unknown_writes_of_rivals(records, self._books)
         self._doubts_on_steps += map(sentence_on_rivals_write, unknown)
+        for record in controls.trials:
+            self._book_news(record, ())
         return self._is_thorough or not unknown
 
     def _controls(self) -> list[Script]:
@@ -185,7 +192,9 @@ class MessageSteps(Steps):
             is_unexplained |= not background_writes_add_up(log, lessons, on_fresh_keys)
         if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
             return False
-        self._races = Races(lessons.runs, every)
+        firsts = [first for name in self._calls.names for first in lessons.first_calls(name)]
+        self._occasional = OccasionalSteps([each for one in firsts for each in self._faults.at_steps(one)])
+        self._races = Races(lessons.runs, [*every, *firsts])
         self._books, self._log, self._polling = books, log, lessons.polling
         self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
         self.learned_from = [str(run.path)]
@@ -267,6 +276,12 @@ class MessageSteps(Steps):
         # A restart would revive a worker that another fault has stranded, before the drain sees that.
         return (one.fault == trials.KILL) == (other.fault == trials.KILL)
 
+    def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
+        """Slow trials are spread over more clusters, which run side by side and report sooner."""
+        batch = super().first_batch(experiments)
+        seconds = accumulate(self._pace.seconds_of(script_of(experiment)) for experiment in batch)
+        return batch[: max(1, sum(total <= BATCH_SECONDS for total in seconds))]
+
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         log = read_trials(run)
         records = log.trials if script_of(experiments[0]).is_first else log.trials[1:]
@@ -284,11 +299,14 @@ class MessageSteps(Steps):
                 is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
                 is_certain=not log.rehearsed,
                 follow_ups=list(self._faults.in_recovery(experiment, record, self._polling, self._usual)),
+                substitutes=self._occasional.instead_of(experiment),
             )
             for experiment, record in zip(experiments, records, strict=False)
         ]
-        for seen, record in zip(observed, records, strict=False):
+        for experiment, seen, record in zip(experiments, observed, records, strict=False):
             self._book_news(record, seen.follow_ups)
+            if seen.substitutes and not seen.is_reached:
+                self.remarks.append(remark_on_occasional_steps(experiment))
         return observed
 
     def _is_reached(self, script: Script, record: TrialRecord) -> bool:

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ...faults.trials import Trial
+    from .grid import Script
     from .operation_runs import OperationRun
 
 SECOND_TRY_SECONDS = 0.5
@@ -49,6 +50,12 @@ class Pace:
             seconds += SECOND_TRY_SECONDS
         listens = self.has_to_settle or not names.isdisjoint(self._with_background)
         return replace(trial, takes=round(seconds, 3), listens=listens)
+
+    def seconds_of(self, script: Script) -> float:
+        """Return about how long the calls of a trial take."""
+        per_key = (*script.before, *script.reads, *script.then, *script.reads)
+        names = (script.operation, script.rival or "", *per_key * (1 + script.has_two_keys))
+        return sum(self._warm[name] for name in names)
 
 
 def _usual(runs: Iterable[OperationRun]) -> set[str]:

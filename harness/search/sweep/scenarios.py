@@ -202,6 +202,23 @@ class Lessons:
                 known.add(steps)
                 yield self._scenario(replace(run.script, is_first=True), dict.fromkeys(news, True), [run])
 
+    def first_calls(self, name: str) -> Iterator[Scenario]:
+        """Yield each node's first call of an operation, with those of its steps that later calls may lack.
+
+        It can't stand for a later call that comes to one of its writes by a shortcut, such as without a lock.
+        """
+        kinds = ({point.kind for point in self._steps_of(run)} for run in self._runs(name, Purpose.ALONE))
+        always = set.intersection(*kinds)
+        later = self._runs(name, Purpose.ALONE, Purpose.AFTER, Purpose.REPLAY, Purpose.SECOND_NODE)
+        for first in self._runs(name, Purpose.FIRST):
+            steps = self._steps_of(first)
+            occasional = {point: writes for point, writes in steps.items() if point.kind not in always}
+            known = KnownSteps({point: True for point, writes in steps.items() if writes})
+            on_its_node = (self._steps_of(run) for run in later if run.script.nodes == first.script.nodes)
+            alike = (other for other in on_its_node if not occasional.keys().isdisjoint(other))
+            if not any(map(known.skips_earlier_request, alike)):
+                yield self._scenario(replace(first.script, is_first=True), occasional, [first])
+
     def _usual_steps(self, runs: Sequence[OperationRun]) -> Steps:
         """Return what most runs on a fresh key have, and the writes that any has for that key."""
         counts = Counter(point for run in runs for point, _ in run.points)

@@ -39,6 +39,8 @@ class Observed:
     is_certain: bool = True
     follow_ups: list[Experiment] = field(default_factory=list)
     """Second faults, at the steps by which the system recovered from this one."""
+    substitutes: list[Experiment] = field(default_factory=list)
+    """Experiments that try the same where its step is sure to come. They are needed if it was missed."""
 
 
 class Steps(ABC):
@@ -81,6 +83,10 @@ class Steps(ABC):
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
         return one.group == other.group
+
+    def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
+        """Return as many of these as one run is to carry out."""
+        return list(experiments[: self.per_run])
 
     def books(self) -> dict[str, Any] | None:
         """Return what was seen and what became of it, as the verdict has it, if there are such books."""

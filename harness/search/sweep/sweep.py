@@ -128,7 +128,7 @@ class Sweep:
         # Where runs keep ending early, a long batch would only withhold experiments from other clusters.
         if any(experiment.group == batch[0].group for experiment in broken):
             del batch[SHORT_BATCH:]
-        return batch[: self.steps.per_run]
+        return self.steps.first_batch(batch)
 
     # Reading their verdicts
 
@@ -206,7 +206,10 @@ class Sweep:
             self.grid.experiments.remove(experiment)
             self._add([other])
         elif not seen.is_reached:
+            self._add(seen.substitutes)
             self._leave_open([experiment], Result.NOT_REACHED, "", case_run)
+            if seen.substitutes and experiment.result is Result.NOT_REACHED:
+                self.grid.experiments.remove(experiment)
         elif seen.unjudged or experiment.found:
             experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)

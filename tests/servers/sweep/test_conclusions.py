@@ -1,5 +1,6 @@
 """What a sweep concludes from runs that several experiments share, against a model with known answers."""
 
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -147,6 +148,22 @@ def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
 
     verdict = swept(grid_of(["harmless"] * 3), kind=Recovering)
     assert (verdict["valid"], [row["group"] for row in verdict["grid"][3:]]) == (True, ["after 1"])
+
+
+@pytest.mark.parametrize(
+    ("effect", "valid"), [("harmless", True), ("seen at once", False), ("never comes", "unknown")]
+)
+def test_a_step_that_keeps_being_missed_is_decided_by_its_substitute(effect, valid):
+    class Substituting(Model):
+        def observe(self, experiments, run):
+            substitutes = [Experiment(group="first", step="0", fault=effect, how=Script("f"))]
+            return [
+                replace(seen, substitutes=substitutes * (each.group == "f"))
+                for each, seen in zip(experiments, super().observe(experiments, run), strict=True)
+            ]
+
+    verdict = swept(grid_of(["never comes"]), kind=Substituting)
+    assert (verdict["valid"], [row["group"] for row in verdict["grid"]]) == (valid, ["first"])
 
 
 def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of_its_kind():

@@ -94,3 +94,26 @@ def test_a_write_that_only_a_rival_sends_without_any_fault_is_a_doubt(learn):
 def test_a_silent_rival_seems_blocked_only_on_the_node_of_the_held_operation(on_one_node):
     messages = [of_the_rival("POST /order"), replace(of_the_rival("INCR count:?"), side="operation")]
     assert is_blocked(messages, SECOND, on_one_node=on_one_node) == on_one_node
+
+
+def test_a_keyless_write_that_a_rival_sends_once_is_listed(learn):
+    def program(wire, f, key):
+        wire.ask(f"INCR count:{key}")
+        if wire.node == 1 and wire.state.setdefault("first rival", key) == key:
+            wire.ask("INCR conflicts")
+
+    learned = learn(program, faults=("hold-request",))
+    [listed] = (account for account in learned.books["accounts"] if account["reason"] == "after-a-fault")
+    assert ([entry["label"] for entry in listed["entries"]], learned.doubts) == (["INCR conflicts"], "")
+
+
+@pytest.mark.parametrize(("ticks", "size"), [(0, 4), (100, 3), (2000, 1)])
+def test_slow_trials_are_spread_over_more_clusters(learn, ticks, size):
+    def program(wire, f, key):
+        wire.ask(f"SET guard:{key} 1")
+        wire.ask(f"INCR count:{key}")
+        for _ in range(ticks):
+            wire.now()
+
+    learned = learn(program, faults=("hold-request",))
+    assert len(learned.sweep.first_batch(learned.experiments)) == size
