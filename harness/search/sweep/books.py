@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...faults.trials import NAMES_OTHER_KEY
+from ...faults.trials import FOLLOWS_OPERATION, NAMES_OTHER_KEY
 from ...spec.trial_log import UnreadLink
 from .lessons import Purpose
 from .novelty import WRITE_ROUNDS
@@ -102,18 +102,18 @@ def books_of(
 def unknown_writes_of_rivals(records: Iterable[TrialRecord], books: Books) -> list[Entry]:
     """Return the writes that rivals sent without any fault, and that the books lack.
 
-    One that names no key and came only once may be a slow timer's.
+    A single one from a node that took no part in its trial may be a slow timer's.
     """
     known = {entry[1:] for entry in books}
-    seen, keyed = Books(), set()
+    seen, caused = Books(), set()
     for record in records:
         for message in record.messages:
             entry = _entry(Reason.UNSWEPT, message)
             if message.side == "rival" and message.may_write and entry[1:] not in known:
                 seen[entry] += 1
-                if message.names_key:
-                    keyed.add(entry)
-    return [entry for entry, count in seen.items() if count > 1 or entry in keyed]
+                if message.names_key or FOLLOWS_OPERATION in message.marks:
+                    caused.add(entry)
+    return [entry for entry, count in seen.items() if count > 1 or entry in caused]
 
 
 def _entry(reason: Reason, message: Message) -> Entry:

@@ -96,13 +96,22 @@ def test_a_silent_rival_seems_blocked_only_on_the_node_of_the_held_operation(on_
     assert is_blocked(messages, SECOND, on_one_node=on_one_node) == on_one_node
 
 
-def test_a_keyless_write_that_a_rival_sends_once_is_listed(learn):
+def writing_once_beside_a_rival(peer):
     def program(wire, f, key):
         wire.ask(f"INCR count:{key}")
         if wire.node == 1 and wire.state.setdefault("first rival", key) == key:
-            wire.ask("INCR conflicts")
+            wire.ask("INCR conflicts", peer=peer)
 
-    learned = learn(program, faults=("hold-request",))
+    return program
+
+
+def test_a_keyless_write_that_a_rival_sends_once_is_a_doubt(learn):
+    learned = learn(writing_once_beside_a_rival("app"), faults=("hold-request",))
+    assert "`app > redis: INCR conflicts` may write, and was not swept" in learned.doubts
+
+
+def test_a_single_write_of_a_node_that_took_no_part_is_only_listed(learn):
+    learned = learn(writing_once_beside_a_rival("worker"), faults=("hold-request",))
     [listed] = (account for account in learned.books["accounts"] if account["reason"] == "after-a-fault")
     assert ([entry["label"] for entry in listed["entries"]], learned.doubts) == (["INCR conflicts"], "")
 
