@@ -1,4 +1,6 @@
-"""Signals for a process and all its descendants, including those that left its process group or session.
+"""Signals all descendants of a process, including those that left its process group or session.
+
+The root itself gets no signal, so a process can use this on its own tree.
 
 PostgreSQL's children call setsid(), so a signal to the process group reaches one process of six. The tree is
 read from /proc and frozen before anything else is done to it: a stopped process can't fork.

@@ -47,7 +47,7 @@ SIGNATURES = {
     "revoke": "db, key, lease",
     "leased-keys": "db",
 }
-"""The parameters of the usual methods, for the error message about a missing one."""
+"""The parameters that the usual methods must take."""
 
 KEYED = ("register", "read-write", "kv", "list-append", "rw-register", "long-fork")
 """The workloads whose operations have these parameters."""

@@ -69,7 +69,10 @@ def _guess_event(guess: Guess) -> None:
 
 
 def _guess_event_by_turns(guess: Guess) -> None:
-    """Find the event among words that no list has: every other word of each client is the same."""
+    """Find an event field whose words are unknown.
+
+    In each client's records, one word alternates with the rest. That word marks the invocations.
+    """
     for path in guess.mapped.get("type") or filter(EVENT.fits, guess.free(EVENT)):
         counts = guess.table.few_words(path)
         if (

@@ -1,8 +1,8 @@
 """The process of a node that is a Maelstrom program: start-up, input and output.
 
 The site's `config` has the "names" of all nodes, the "setup" requests that follow `init`, the "latency" in
-seconds and its "distribution", whether the workload is "strict" about error 10, and the "digest" of an
-executable that came in the archive.
+seconds and its "distribution", whether the workload is "strict" about error 10, the "token" for
+connections, and whether the executable "is_shipped" in the archive.
 
 A program that breaks the protocol or does not support the workload has not crashed. The run has tested
 nothing, so it is aborted and ends undecided.
@@ -84,7 +84,7 @@ def deploy(site: Site) -> tuple[Network, Mapping[str, NodeProcess]]:
 
 
 def _executable(site: Site, original: Path) -> str:
-    """Return our copy of the program, unless the host has the same: that may use other files beside it."""
+    """Return the host's program if it equals ours, since it may need files beside it. Else extract ours."""
     with zipfile.ZipFile(site.archive) as archive:
         names = [name for name in archive.namelist() if name.startswith("extensions/")]
         files = [name for name in names if not name.endswith("/") and name != "extensions/__init__.py"]

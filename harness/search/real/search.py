@@ -55,7 +55,7 @@ class CaseRun:
     plan: Plan
     result: Run
     ended: float
-    """Seconds into the search."""
+    """Seconds into the search at which the run ended. While it goes on, those at which it began."""
     finding: Fingerprint | None = None
     run: Path | None = None
     leader_changes: int = 0
@@ -213,7 +213,7 @@ class Search:
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
         longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
         longest += self._space.usual[case.workload].spec.skip_idle / SECOND
-        longest += sum(case_run.patience for case_run in plan.trials or ())
+        longest += sum(trial.patience for trial in plan.trials or ())
         self._running[Subcommand(words, folder, longest)] = CaseRun(
             case, plan, result, monotonic() - self._began
         )
@@ -253,7 +253,10 @@ class Search:
         record_runs(self._store, [case_run.result])
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Let a run stand for a violation that no run has stood for. Else a frequent bug hides all others."""
+        """If a violation is the headline of no earlier run, make it this run's, and rewrite its verdict.
+
+        Otherwise a frequent bug would hide all others.
+        """
         known = {case_run.finding.shape for case_run in self.progress.case_runs if case_run.finding}
         if not verdict.get("violations") or (shape := hidden_shape(verdict["violations"], known)) is None:
             return verdict

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class GuestClients(AdapterClients):
-    """They tell the placement of the data that it has to remove."""
+    """Clients that report their keys to `Endpoints`, which removes them after the run."""
 
     def open(self, cluster: ProcessCluster) -> None:
         assert isinstance(cluster.placement, Endpoints)
