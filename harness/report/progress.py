@@ -70,7 +70,7 @@ class LiveLine:
         """Take the state of the run; seconds, counts of outcomes, operations a second, faults that are on.
 
         Without a `rate` it is measured over the last second or so. `phase` names the phase after the faults.
-        For the nodes, `skipped` seconds have passed on top of `elapsed`.
+        For the nodes, `skipped` seconds have passed on top of `elapsed`. Trials have a `duration` of 0.
         """
         completed = ok + fail + info
         passed = elapsed - self._since.elapsed
@@ -80,7 +80,7 @@ class LiveLine:
         speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
         counts = f"ok {ok:,}  fail {fail:,}  info {info:,}"
         on = f"on: {', '.join(faults)}" if faults else phase or "no faults"
-        times = f"{elapsed:5.1f}/{duration:.1f} s"
+        times = f"{elapsed:5.1f}/{duration:.1f} s" if duration else f"{elapsed:5.1f} s"
         if skipped:
             times = f"{elapsed:5.1f} s, for the nodes {elapsed + skipped:,.0f} s"
         self.say(f"{times}  {speed}  {counts}  {on}", elapsed)

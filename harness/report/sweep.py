@@ -164,7 +164,7 @@ def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
     lines = wrap(f"{violation['finding']}: {violation['summary']}", width, rest=GAP)
     lines += wrap(_cause_in_words(violation["cause"]), width, GAP)
     race = _race_in(violation)
-    if race is not None and len(race.titles) > 1:
+    if race is not None:
         lines += ["", *indented(render_race(race, width - len(GAP))), ""]
     return [*lines, *indented([command_line("repeat", "replay", violation["run"])])]
 

@@ -102,7 +102,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             functions=_functions(run),
             starts=starts,
             logs=_logs(run, record, violation, verdict),
-            recurrence=list(_recurrence(directory, kind)),
+            recurrence=list(_recurrence(directory, kind, has_trials=bool(record.spec.plan.trials))),
             command=_command(record, run),
             struck_nodes=struck,
             shrunk=shrunk,
@@ -210,12 +210,16 @@ def _logs(
     return lines
 
 
-def _recurrence(directory: RunDirectory, kind: str) -> Iterator[str]:
+def _recurrence(directory: RunDirectory, kind: str, *, has_trials: bool) -> Iterator[str]:
     shrunk = read_shrunk(directory).get(kind, {})
     if shrunk.get("of"):
         yield f"With these steps it showed in {shrunk['failed']} of {plural(shrunk['of'], 'fresh run')}."
     if said := on_ext4(shrunk):
         yield said
+    if has_trials:  # a sweep's other runs aim at other steps, so their number says nothing about this one
+        if not shrunk.get("of"):
+            yield "The fault was aimed at that exact step. How often it recurs there has not been measured."
+        return
     store, name = directory.path.resolve().parents[1], "/".join(directory.path.resolve().parts[-2:])
     with closing(Index(store)) as index:
         index.refresh(time.time_ns())

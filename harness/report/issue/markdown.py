@@ -166,6 +166,8 @@ def _configuration(material: Material) -> Iterator[str]:
             yield f"{text(node)} is started with:\n\n{block([start['shown']])}"
             for path, content in start["files"].items():
                 yield f"Its {code(path.rpartition('/')[2])}:\n\n{block(content.splitlines())}"
+            if others := [one.name for one in spec.members if roles[one.role] == node and one.name != node]:
+                yield f"The other nodes of its role, each at its own address: {text(', '.join(others))}."
 
 
 def _expected(material: Material) -> Iterator[str]:
