@@ -94,6 +94,7 @@ MAX_UNDECIDED_KEPT = 3
     help="Seconds that a sweep's stall has to outlast [default: those of a Redis lock, or 1].",
 )
 @click.option("--resume", is_flag=True, help="Go on with the sweep that was last cut short.")
+@click.option("--fail-fast", is_flag=True, help="Stop a sweep once a trial alone has broken a property.")
 @click.option("--every-crash", is_flag=True, help="Repeat one case, with a crash at each step in turn.")
 @click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
 @click.option("--guided", is_flag=True, hidden=True)
@@ -127,7 +128,7 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     if options["sweep"]:
         return explore_sweep(store, options, json_output=json_output)
     for name in filter(options.get, SWEEP_ONLY):
-        raise UsageError(f"--{name} needs --sweep.")
+        raise UsageError(f"--{name.replace('_', '-')} needs --sweep.")
     system = registry.find("systems", options["system"]).value
     if not is_simulated(options["on"] or usual_backend(system)):
         return explore_real(store, options, json_output=json_output)

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ..search.real.search import Progress
     from ..search.sweep.steps import Steps
 
-SWEEP_ONLY = ("steps", "lease", "resume")
+SWEEP_ONLY = ("steps", "lease", "resume", "fail_fast")
 MESSAGES, DISK = "messages", "disk"
 MAX_LEASE_SECONDS = 3600
 STATE, PAGE = "sweep.json", "sweep.html"
@@ -53,6 +53,9 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
 
         def is_enough(now: Progress) -> bool:
             line.say(f"{now.seconds:5.0f} s  {_progress(sweep)}", now.seconds)
+            # A resumed sweep learns first, since its verdict needs the books.
+            if options["fail_fast"] and not sweep.is_learning and grid.has_confirmed_finding:
+                return True
             return budget.seconds is not None and now.seconds > budget.seconds
 
         progress = until_enough(Search(space, store, budget, options["first"], sweep), is_enough)
@@ -70,6 +73,8 @@ def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
         raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
     if options["shrink"]:
         raise UsageError("A sweep's findings are single trials already; leave out --shrink.")
+    if options["fail_fast"] and options["keep_going"]:
+        raise UsageError("--fail-fast and --keep-going contradict each other; leave one out.")
     if options["lease"] is not None and not 0 <= options["lease"] <= MAX_LEASE_SECONDS:
         raise UsageError(f"--lease takes from 0 to {MAX_LEASE_SECONDS:,} seconds, not {options['lease']:g}.")
     given = run_options(options)

@@ -135,7 +135,7 @@ TOPICS = {
         Topic(
             "How long", "--time --seeds --seed --jobs --keep-going --shrink", "raft --seeds 1000 --keep-going"
         ),
-        Topic("Every step", "--sweep --steps --lease --resume", "./myapp.py:MyApp --sweep"),
+        Topic("Every step", "--sweep --steps --lease --resume --fail-fast", "./myapp.py:MyApp --sweep"),
         Topic("Other ways to search", "--every-crash --case", "kv --every-crash"),
         Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),
     ),

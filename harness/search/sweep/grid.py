@@ -120,6 +120,11 @@ class Grid(Struct, kw_only=True):
     in_shared_runs: list[Found] = []
     """Violations of runs with several experiments. One that no single experiment shows is still reported."""
 
+    @property
+    def has_confirmed_finding(self) -> bool:
+        """Whether an experiment broke a property alone. No later run changes the verdict then."""
+        return any(experiment.found and experiment.was_alone for experiment in self.experiments)
+
     def save(self, path: Path) -> None:
         replace_file(path, json.encode(self), "The sweep")
 

@@ -2,10 +2,13 @@
 
 import json
 import shutil
+from contextlib import chdir
 from importlib import metadata
 from pathlib import Path
 
 import pytest
+
+from splitbrain.report.sweep import render_sweep
 
 from ..test_runs import splitbrain
 
@@ -68,6 +71,7 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
 
     again = splitbrain("replay", found["run"], folder=tmp_path)
     assert again.returncode == 1
+    assert "/0.0 s" not in again.stderr
     assert (
         again.stdout.index("[HELD]") < again.stdout.index("| app2 > db: COMMIT") < again.stdout.index("GO]")
     )
@@ -78,11 +82,21 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
     assert f"At `{UPDATE}`, see to it that the request waits" in issue
     assert f"`psycopg {metadata.version('psycopg')}`" in issue
     assert "No coupon is redeemed twice" in issue
+    assert "each at its own address: app2." in issue
+    assert ("aimed at that exact step" in issue, "stored test runs" in issue) == (True, False)
     logs = issue.partition("## Logs")[2]
     assert ("coupon-700002" in logs, "coupon-700001" in logs) == (True, False)
 
     fixed = splitbrain("run", COUPONS, "--setting", "fixed=true", "--plan", found["run"], folder=tmp_path)
     assert fixed.returncode == 0, fixed.stdout
+
+
+@pytest.mark.nightly
+def test_a_sweep_that_fails_fast_ends_at_its_first_confirmed_finding(postgresql, tmp_path):
+    words = ("--setting=bug=true", "--nodes=app=1", "--faults=hold-request", "--jobs=1", "--fail-fast")
+    verdict = sweep(f"{HERE}/twins/twin_adapters.py:Parcels", *words, folder=tmp_path)
+    assert [found["cause"]["was_alone"] for found in verdict["violations"]] == [True]
+    assert verdict["trials"]["not tried"] > 0
 
 
 @pytest.mark.nightly
@@ -104,6 +118,8 @@ def test_a_job_is_lost_only_where_its_queue_lets_go_of_it_also_in_recovery(on_re
     verdict = sweep(f"{on_redis}:Queue", "--setting", f"style={style}", "--faults", "kill", folder=tmp_path)
     assert not_ok(verdict) == ({(f"worker > redis: {broken}", "kill"): ["LOST"]} if broken else {})
     assert verdict["valid"] is (broken is None)
+    with chdir(tmp_path):
+        assert ("[KILLED" in render_sweep(verdict)) == bool(broken)
     for file in [*tmp_path.glob("store/*/sweep.*"), *tmp_path.glob("store/*/*/trials.json")]:
         assert "swordfish" not in file.read_text()
 

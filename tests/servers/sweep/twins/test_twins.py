@@ -66,7 +66,8 @@ def sweep(twin, folder):
     kit, system = kit_with(twin.disguises), f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
     role = "worker" if "worker" in twin.program.nodes else "app"
     done = splitbrain(
-        *("explore", system, "--sweep", "--json", "--faults", twin.program.shown_by, *kit.flags),
+        *("explore", system, "--sweep", "--fail-fast", "--json", "--faults", twin.program.shown_by),
+        *kit.flags,
         *("--nodes", f"{role}={kit.nodes}", "--setting", f"bug={json.dumps(twin.has_bug)}"),
         *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time", str(MOST_SECONDS)),
         folder=folder,
