@@ -60,6 +60,13 @@ EXCHANGES = {
         (">", SYNC, "SYNC"),
         ("<", READY, ""),
     ],
+    "a Sync that does not wait for what was flushed": [
+        *LOGIN,
+        (">", execute(b"DELETE FROM t") + FLUSH, "DELETE FROM t"),
+        (">", SYNC),
+        ("<", PARSED + complete(b"DELETE 2")),
+        ("<", READY, "2 rows"),
+    ],
     "an error skips the rest of a pipeline": [
         *LOGIN,
         (">", execute(b"DELETE FROM a"), "DELETE FROM a"),

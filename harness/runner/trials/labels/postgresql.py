@@ -5,7 +5,7 @@ an invitation to send the data of a COPY. So requests and replies are paired as 
 describes:
 
 - A Query is answered by ReadyForQuery, which follows the commit.
-- So is an Execute that a Sync follows.
+- So is an Execute that a Sync follows before it is complete, in whatever write.
 - An Execute that only a Flush follows is answered when it is complete. The later Sync then commits it, and
   is a request of its own.
 """
@@ -106,7 +106,7 @@ class PostgreSQL(Protocol):
         self._from_client += data
         awaited = self._take_startup()
         for kind, body in _take_messages(self._from_client) if self._has_started else ():
-            if (one := self._take(kind, body, follows_a_request=bool(awaited))) is not None:
+            if (one := self._take(kind, body)) is not None:
                 self._awaited.append(one)
                 awaited.append(one)
         return [one.request for one in awaited if one.request is not None]
@@ -127,7 +127,7 @@ class PostgreSQL(Protocol):
             self._single_bytes += 1
         return []
 
-    def _take(self, kind: bytes, body: bytes, *, follows_a_request: bool) -> _Awaited | None:
+    def _take(self, kind: bytes, body: bytes) -> _Awaited | None:
         """Take a message of the client, and return it if the server has to answer it."""
         name = body.partition(b"\0")[0]
         if kind == QUERY:
@@ -137,7 +137,8 @@ class PostgreSQL(Protocol):
         if kind == FUNCTION_CALL:  # as for large objects
             return self._run(QUERY, Request("FUNCTION CALL", frozenset({ANYTHING})))
         if kind == SYNC:
-            return self._sync(is_separate=self._flushed and not follows_a_request)
+            has_waited = all(awaited.kind != EXECUTE for awaited in self._awaited)
+            return self._sync(is_separate=self._flushed and has_waited)
         self._remember(kind, body)
         return None
 
