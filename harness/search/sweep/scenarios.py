@@ -25,7 +25,7 @@ from .beats import Timers
 from .grid import Script
 from .lessons import FROM_SECOND_NODE, REPEATS, Purpose
 from .novelty import READ_ROUNDS, WRITE_ROUNDS, KnownSteps
-from .operation_runs import OperationRun, Steps, guessed_steps
+from .operation_runs import GUESSES, OperationRun, Steps, guessed_steps
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -134,6 +134,7 @@ class Lessons:
             for run in self._runs(name, Purpose.OWN_KEY):
                 own = self._steps_of(run)
                 only_there = {point for point, _ in set(own.items()).difference(*map(dict.items, fresh))}
+                only_there -= self._usual_writes_among(only_there, name)
                 # A timer's request may have come, or a usual one may be picked out by another mark.
                 has_news = self._is_thorough and all(KnownSteps(steps).new_steps(own) for steps in fresh)
                 if not has_news and not self._has_new_result(run):
@@ -142,6 +143,23 @@ class Lessons:
                 if only_there and (len(own) > max(map(len, fresh)) or writes_more):
                     missing[name] = only_there
         return missing
+
+    def _usual_writes_among(self, points: set[MessagePoint], name: str) -> set[MessagePoint]:
+        """Return the guessed steps that are sure ones on every fresh key, up to the rounds seen there.
+
+        The workload's own keys are too short to be followed, so there a write that also comes at rest can
+        only be guessed.
+        """
+        sure = (
+            {point.kind for point, message in run.points if message.may_write}
+            for run in self._runs(name, Purpose.ALONE)
+        )
+        usual = set.intersection(*sure)
+        rounds: Counter[MessagePoint] = Counter()
+        for run in self._runs(name):
+            writes = (message for message in run.messages if message.may_write and run.is_caused(message))
+            rounds |= Counter(message.kind for message in writes if message.kind in usual)
+        return {point for point in points if point.only in GUESSES and point.occurrence <= rounds[point.kind]}
 
     def refusal_of(self, name: str) -> str:
         """Say why an operation seems to have been refused every time, or return ""."""

@@ -165,6 +165,17 @@ def test_a_slow_timer_that_falls_on_the_workloads_own_key_does_not_cost_the_fres
     assert (learned.doubts, learned.sweep.remarks, learned.lessons) == ("", [], 2)
 
 
+@pytest.mark.parametrize("rounds", [1, 2])
+def test_a_write_that_a_timer_also_sends_costs_the_fresh_keys_only_if_others_have_more(learn, rounds):
+    def program(wire, f, key):
+        for _ in range(rounds if len(key) < 6 else 1):
+            wire.ask(f"SADD done {key}")
+        return wire.calls[f]
+
+    learned = learn(program, lambda wire: wire.ask("SADD done all"))
+    assert (learned.doubts, "own keys" in " ".join(learned.sweep.remarks)) == ("", rounds == 2)
+
+
 def test_a_write_that_only_the_workloads_own_keys_cause_is_swept_on_those(learn):
     def program(wire, f, key):
         wire.ask(f"SET {key} 1")
