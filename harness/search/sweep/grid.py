@@ -99,6 +99,8 @@ class Experiment(Struct, kw_only=True, eq=False):
     """Why it was not judged."""
     run: str | None = None
     attempts: int = 0
+    strays: int = 0
+    """How often its fault struck the message of a periodic task."""
     was_turned_away: bool = False
     """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
     rival_failed: bool = False
@@ -142,5 +144,5 @@ def resumed(path: Path, digest: str) -> Grid:
         raise UsageError(f"The sweep in {path} had other options or other code; leave out --resume.")
     for experiment in grid.experiments:
         if experiment.result not in (Result.OK, Result.BROKEN):
-            experiment.result, experiment.attempts = Result.NOT_TRIED, 0
+            experiment.result, experiment.attempts, experiment.strays = Result.NOT_TRIED, 0, 0
     return grid

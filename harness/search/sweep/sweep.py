@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 SHORT_BATCH = 12
 ATTEMPTS = 3
 """How often an experiment may miss its step or stay undecided. No later pass cancels a violation."""
+MAX_STRAYS = 6
+"""How often its fault may strike a timer's message instead. That is chance, and says nothing of the step."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -214,7 +216,7 @@ class Sweep:
             experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)
         elif seen.astray:
-            self._leave_open([experiment], Result.NOT_JUDGED, seen.astray, case_run)
+            self._aim_again(experiment, seen.astray, case_run)
         elif seen.is_turned_away and not experiment.was_turned_away:
             experiment.was_turned_away = True
         elif seen.is_tentative and not experiment.attempts:
@@ -223,6 +225,14 @@ class Sweep:
             experiment.result, experiment.why, experiment.run = Result.OK, "", None
             experiment.rival_failed = seen.rival_failed
             self._follow_up(seen.follow_ups)
+
+    def _aim_again(self, experiment: Experiment, why: str, case_run: CaseRun) -> None:
+        """Let an experiment that struck a timer's message have a patient second try, or give it up."""
+        experiment.strays += 1
+        experiment.attempts = max(experiment.attempts, 1)
+        if experiment.strays >= MAX_STRAYS:
+            experiment.attempts = ATTEMPTS
+            self._leave_open([experiment], Result.NOT_JUDGED, why, case_run)
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
         """Add the steps of a recovery to the grid, unless another fault has led to the same ones."""

@@ -14,7 +14,7 @@ from splitbrain.findings.fingerprint import Fingerprint
 from splitbrain.search.real.search import Progress
 from splitbrain.search.sweep.grid import Experiment, Grid, Result, Script, resumed
 from splitbrain.search.sweep.steps import Observed, Steps
-from splitbrain.search.sweep.sweep import Sweep
+from splitbrain.search.sweep.sweep import MAX_STRAYS, Sweep
 from splitbrain.search.sweep.verdict import verdict_of_sweep
 
 SPACE = SimpleNamespace(
@@ -164,6 +164,18 @@ def test_a_step_that_keeps_being_missed_is_decided_by_its_substitute(effect, val
 
     verdict = swept(grid_of(["never comes"]), kind=Substituting)
     assert (verdict["valid"], [row["group"] for row in verdict["grid"]]) == (valid, ["first"])
+
+
+@pytest.mark.parametrize(("strays", "valid"), [(MAX_STRAYS - 1, True), (MAX_STRAYS, "unknown")])
+def test_a_fault_that_strikes_a_timer_is_aimed_again_for_a_while(strays, valid):
+    effects = iter(["blocks the rival", *["strikes a timer"] * strays])
+
+    class Straying(Model):
+        def plan(self, experiments):
+            self.effects = [next(effects, "harmless")]
+            return Plan(0, 0.0)
+
+    assert swept(grid_of(["harmless"]), kind=Straying)["valid"] == valid
 
 
 def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of_its_kind():
