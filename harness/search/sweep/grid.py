@@ -93,6 +93,8 @@ class Experiment(Struct, kw_only=True, eq=False):
     fault: str
     rival: str | None = None
     how: Script | Crash
+    is_promising: bool = False
+    """Whether it is of a kind that shows most bugs. Those are tried first."""
     result: Result = Result.NOT_TRIED
     found: list[Found] = []
     why: str = ""

@@ -109,12 +109,15 @@ class MessageFaults:
 
 
 def _experiment(scenario: Scenario, script: Script, fault: MessageFault) -> Experiment:
+    # Most bugs show at a write, and most races are those of an operation with itself on one key.
+    is_plain = script.rival in (None, script.operation) and not script.has_two_keys
     return Experiment(
         group=scenario.title,
         step=str(fault.at),
         fault=fault.fault,
         rival=script.named_rival,
         how=replace(script, faults=(fault,)),
+        is_promising=is_plain and scenario.steps[fault.at],
     )
 
 

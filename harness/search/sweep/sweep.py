@@ -123,7 +123,7 @@ class Sweep:
             """Its neighbours in the grid mostly break by the same bug, so other bugs are looked for first."""
             group = experiment.group
             neighbours = by_step[group, experiment.step] + by_fault[group, experiment.fault]
-            return experiment.attempts, neighbours, crowd[group]
+            return experiment.attempts, neighbours, not experiment.is_promising, crowd[group]
 
         waiting.sort(key=staleness)
         batch = [other for other in waiting if self.steps.may_share_a_run(waiting[0], other)]

@@ -178,6 +178,13 @@ def test_a_fault_that_strikes_a_timer_is_aimed_again_for_a_while(strays, valid):
     assert swept(grid_of(["harmless"]), kind=Straying)["valid"] == valid
 
 
+def test_a_promising_experiment_is_tried_first_and_keeps_its_row():
+    grid = grid_of([*["harmless"] * 20, "seen at once"])
+    grid.experiments[-1].is_promising = True
+    verdict = swept(grid, most_runs=1)
+    assert (verdict["valid"], verdict["grid"][-1]["step"]) == (False, "20")
+
+
 def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of_its_kind():
     class SecondUnchecked(Model):
         def observe(self, experiments, run):

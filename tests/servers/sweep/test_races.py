@@ -126,3 +126,13 @@ def test_slow_trials_are_spread_over_more_clusters(learn, ticks, size):
 
     learned = learn(program, faults=("hold-request",))
     assert len(learned.sweep.first_batch(learned.experiments)) == size
+
+
+def test_the_race_of_an_operation_with_itself_at_its_write_is_the_promising_one(learn):
+    def program(wire, f, key):
+        wire.ask(f"GET count:{key}")
+        wire.ask(f"SET count:{key} 1")
+
+    experiments = learn(program, faults=("hold-request",)).experiments
+    promising = [(each.step, each.rival) for each in experiments if each.is_promising]
+    assert promising == [("app > redis: SET count:?", "order")]
