@@ -98,6 +98,10 @@ class OperationRun:
             return False
         return self.record.began <= message.sent and message.answered <= self.record.completed
 
+    def awaited_kinds(self, *, writing: bool) -> set[MessagePoint]:
+        """Return the requests that the operation may have waited for, and that may have written or not."""
+        return {one.kind for one in filter(self.may_await, self.messages) if one.may_write == writing}
+
     @property
     def status(self) -> str:
         """The reply to our client's last request, such as an HTTP status."""

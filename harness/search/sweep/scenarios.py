@@ -205,8 +205,14 @@ class Lessons:
         yield self._scenario(alone[0].script, usual, alone)
         runs = self._runs(name, Purpose.AFTER, Purpose.REPLAY, Purpose.SECOND_NODE)
         later = {run: self._steps_of(run) for run in runs}
+        # A guessed step counts as a write whatever its reply, so `known` can't tell when it takes effect.
+        without_effect = {step.kind for step in usual if step.only in GUESSES}
+        without_effect.intersection_update(*(run.awaited_kinds(writing=False) for run in alone))
         for run, steps in later.items():
-            if self._is_evidence(run, known.new_steps(steps)) or known.skips_earlier_request(steps):
+            effective = without_effect & (run.awaited_kinds(writing=True) - run.awaited_kinds(writing=False))
+            is_new = self._is_evidence(run, known.new_steps(steps)) or known.skips_earlier_request(steps)
+            if is_new or effective:
+                without_effect -= effective
                 known.add(steps)
                 yield self._scenario(self._way_to(run), steps, [run])
         # A loop may grow with each call. Its longest run has the rounds of all the others.

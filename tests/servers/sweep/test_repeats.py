@@ -176,6 +176,18 @@ def test_a_write_that_a_timer_also_sends_costs_the_fresh_keys_only_if_others_hav
     assert (learned.doubts, "own keys" in " ".join(learned.sweep.remarks)) == ("", rounds == 2)
 
 
+def test_a_timers_write_that_takes_effect_only_after_a_set_up_is_swept_there(learn):
+    def program(wire, f, key):
+        wire.ask("RPOP credits", b"$1\r\nx\r\n" if key in wire.state else b"$-1\r\n")
+        wire.state[key] = "credited"
+
+    learned = learn(program, lambda wire: wire.ask("RPOP credits", b"$1\r\nx\r\n"))
+    assert (learned.doubts, groups_of(learned, "app > redis: RPOP credits")) == (
+        "",
+        {"order", "order after order"},
+    )
+
+
 def test_a_write_that_only_the_workloads_own_keys_cause_is_swept_on_those(learn):
     def program(wire, f, key):
         wire.ask(f"SET {key} 1")
