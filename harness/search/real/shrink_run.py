@@ -54,6 +54,7 @@ MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
 FILES_SHARE = 0.5
 """The search for the file may add this share to the time of a shrink."""
+SAME_MOMENT_NS = 100_000_000
 
 
 class ShrinkStep(NamedTuple):
@@ -70,22 +71,20 @@ class ShrinkStep(NamedTuple):
 class _Reruns:
     """Runs plans in a scratch store, and remembers a failing run of each.
 
-    `anomalies` are those of the original run, the one in its headline first.
+    `anomalies` has those of the original run, each with whether it counts as the failure.
     """
 
     def __init__(
         self,
         spec: RunSpec,
         kind: str,
-        anomalies: Sequence[str],
+        anomalies: Mapping[str, bool],
         store: Path,
         progress: Callable[[ShrinkStep], None],
     ) -> None:
         self._progress = progress
         self.spec, self._kind, self._anomalies, self._store = spec, kind, anomalies, store
-        # Another anomaly of the same kind may be easier to show, and would lead away from this one.
-        cause = str if kind == "CRASH" else blamed_in
-        self._wanted = {anomaly for anomaly in anomalies if cause(anomaly) == cause(anomalies[0])}
+        self._wanted = {anomaly for anomaly, counts in anomalies.items() if counts}
         self.failures: dict[str, Path] = {}
         self.interrupted = False
         self._numbers = count(1)
@@ -151,7 +150,7 @@ def shrink_run(
     violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
-        reruns = _Reruns(spec, kind, [*map(_anomaly, violations)], Path(store), progress)
+        reruns = _Reruns(spec, kind, anomalies_to_repeat(violations), Path(store), progress)
         shrunk = PlanShrinker(
             reruns,
             suspects=list(dict.fromkeys(each.series or each.id for each in records)),
@@ -291,6 +290,27 @@ def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
     ]
     distinct = {repr((each.fault, each.when and (each.when.effect, each.when.where))): each for each in found}
     return list(distinct.values())[:MAX_POINTS_TRIED]
+
+
+def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bool]:
+    """Return the anomalies of violations of one kind, each with whether it counts as the first one's failure.
+
+    Another anomaly may be easier to show, and would lead away from this one. But one loss of data shows on
+    several keys at once, as a stale read here and an empty one there. Which of those came first is chance.
+    """
+    if not violations:
+        return {}
+    headline = violations[0]
+    cause = str if headline["kind"] == "CRASH" else blamed_in
+    together = [headline]
+    if headline["kind"] == "LIN" and _seen(headline) == min(map(_seen, violations)):
+        together += (other for other in violations if _seen(other) < _seen(headline) + SAME_MOMENT_NS)
+    causes = {cause(_anomaly(violation)) for violation in together}
+    return {anomaly: cause(anomaly) in causes for anomaly in map(_anomaly, violations)}
+
+
+def _seen(violation: Mapping[str, Any]) -> float:
+    return float(violation.get("evidence", {}).get(SIGNATURE, {}).get("seen", inf))
 
 
 def _anomaly(violation: Mapping[str, Any]) -> str:
