@@ -15,8 +15,8 @@ int main(int count, char **words) {
     read_clock(CLOCK_REALTIME, &end);
     end.tv_sec += 1000;
     int polls = !strcmp(words[1], "polling");
-    for (int i = 0; i < 5 * polls; i++)
-        usleep(1);
+    for (int i = 0; i < 8 * polls; i++)
+        usleep(20000); /* a wait that is over before it begins is not counted */
     puts(""), fflush(stdout);
     sem_t never;
     sem_init(&never, 0, 0);
