@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import selectors
 import time
+from selectors import EVENT_READ
 from typing import TYPE_CHECKING
 
 from ..contract import SECOND, BaseNode, Body, Effect, Json, Note
@@ -103,6 +104,10 @@ class Runtime:
             deliver=self._driver.receive,
             closed=self._closed,
         )
+
+    def wake_on(self, pipe: int) -> None:
+        """End each wait for events when something is written to a pipe."""
+        self._sockets.selector.register(pipe, EVENT_READ, lambda _mask: os.read(pipe, 1))
 
     def run(self) -> None:
         """Start the node and drive it until the process is told to end (SystemExit).

@@ -53,6 +53,7 @@ def main() -> int:
     sys.stdout = sys.stderr
     try:
         runtime = _prepare(control, journal)
+        runtime.wake_on(_pipe_of_signals())
         runtime.run()
     except (ConfigError, DiskError, OSError) as error:
         sentence = f"{error}." if isinstance(error, OSError) else str(error)
@@ -90,6 +91,17 @@ def _prepare(control: Control, journal: Journal) -> Runtime:
     gc.collect()
     gc.freeze()
     return runtime
+
+
+def _pipe_of_signals() -> int:
+    """Return a pipe that gets a byte for each signal.
+
+    Python runs a handler only between bytecodes, so a signal that comes just before a wait would not end it.
+    """
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    signal.set_wakeup_fd(writer)
+    return reader
 
 
 def _ended(number: int, _frame: FrameType | None) -> None:
