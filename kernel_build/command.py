@@ -6,16 +6,17 @@ SPLITBRAIN_BUILD_CACHE names. Without a working C compiler the package is built 
 
 from __future__ import annotations
 
+import gc
 import os
 import shutil
-import subprocess
 import sys
 import sysconfig
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
 from importlib.metadata import version
+from multiprocessing import get_context
 from pathlib import Path
 from runpy import run_path
 from typing import TYPE_CHECKING
@@ -36,6 +37,9 @@ FLAGS = ["-O1", "-g0", "-fwrapv", "-w"]
 
 DIRECTIVES = "language_level=3,annotation_typing=False,auto_pickle=False,binding=False"
 """For whole modules. Cython's own reading of annotations would refuse a subclass of `int` or `str`."""
+
+GC_THRESHOLD = 200_000
+"""Cython makes large trees and little garbage. By default, Python looks for it after every 700 objects."""
 
 
 class Kernels(Extension):
@@ -111,6 +115,19 @@ def _tell(message: str) -> None:
             terminal.write(f"\n  {message}\n")
 
 
+def _run_cython(folder: Path, arguments: Sequence[str]) -> Path:
+    """Run Cython's command in this worker process, and return the C file."""
+    from Cython.Compiler.Main import setuptools_main  # noqa: PLC0415 - not needed for metadata
+
+    # Cython remembers files by their paths, and the relative ones recur in each folder.
+    source = folder / arguments[-1]
+    gc.set_threshold(GC_THRESHOLD)
+    os.chdir(folder)
+    sys.argv = ["cython", *arguments[:-1], str(source)]
+    setuptools_main()
+    return source.with_suffix(".c")
+
+
 class BuildKernels(build_ext):
     """Builds the extension modules that are not in the cache."""
 
@@ -123,8 +140,7 @@ class BuildKernels(build_ext):
             return
         if missing:
             _tell(f"splitbrain: compiling {len(missing)} C extensions")
-        with ThreadPoolExecutor(os.cpu_count()) as pool:
-            list(pool.map(self._compile, sorted(missing, key=lambda each: -len(each.code))))
+            self._compile(sorted(missing, key=lambda each: -len(each.code)))
         for each in self.extensions:
             target = Path(self.get_ext_fullpath(each.name))
             target.parent.mkdir(parents=True, exist_ok=True)
@@ -156,12 +172,21 @@ class BuildKernels(build_ext):
             return False
         return True
 
-    def _compile(self, extension: Kernels | WholeModule) -> None:
-        folder = Path(self.build_temp, extension.name)
-        folder.mkdir(exist_ok=True)
-        cython = [sys.executable, "-m", "cython", *extension.write(folder)]
-        subprocess.run(cython, cwd=folder, check=True)  # noqa: S603 - a requirement of the build
-        extension.sources = [str((folder / cython[-1]).with_suffix(".c"))]
+    def _compile(self, missing: Sequence[Kernels | WholeModule]) -> None:
+        folders, arguments = [], []
+        for extension in missing:
+            folder = Path(self.build_temp, extension.name).resolve()
+            folder.mkdir(exist_ok=True)
+            folders.append(folder)
+            arguments.append(extension.write(folder))
+        jobs = min(os.cpu_count() or 1, len(missing))
+        # Cython takes longer to warm up than to translate a module, so its processes are used again.
+        # They are forked, since a spawned one would run setup.py once more.
+        with ProcessPoolExecutor(jobs, get_context("fork")) as cython, ThreadPoolExecutor(jobs) as compilers:
+            list(compilers.map(self._compile_c, missing, cython.map(_run_cython, folders, arguments)))
+
+    def _compile_c(self, extension: Kernels | WholeModule, source: Path) -> None:
+        extension.sources = [str(source)]
         self.build_extension(extension)
         cached = self._cached(extension)
         cached.parent.mkdir(parents=True, exist_ok=True)
