@@ -44,9 +44,14 @@ $(VENV)/bin/python:
 $(VENV)/files: always | $(VENV)/bin/python
 	@echo '$(FILES)' | cmp -s - $@ || echo '$(FILES)' > $@
 
-$(VENV)/linked: $(VENV)/files pyproject.toml $(KERNELS)
+# The pip that comes with Python 3.11 takes twice as long to choose versions.
+$(VENV)/pip: | $(VENV)/bin/python
+	$(PIP) 'pip>=25.2'
+	touch $@
+
+$(VENV)/linked: $(VENV)/files pyproject.toml $(KERNELS) | $(VENV)/pip
 	rm -rf build
-	$(PIP) --config-settings editable_mode=strict --editable .
+	PYTHONWARNINGS='ignore:Editable installation' $(PIP) --config-settings editable_mode=strict --editable .
 	touch $@
 
 # The package is there, so pip adds only what these extras name. Tests load every adapter.
