@@ -21,6 +21,7 @@ DEFINITE = frozenset({1, 10, 11, 12, 14, 20, 21, 22, 30})
 
 DECISIONS = frozenset({ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, CONFLICT})
 """Codes with which an available system rejects a request, for example a conflicting transaction."""
+_DECIDED = tuple(f"error {code} from " for code in DECISIONS)
 
 
 def refusal(code: Json, src: str, text: Json) -> str:
@@ -30,7 +31,7 @@ def refusal(code: Json, src: str, text: Json) -> str:
 
 def was_decided(reason: Json) -> bool:
     """Return whether a `refusal` text has one of the `DECISIONS` codes, as opposed to unavailability."""
-    return isinstance(reason, str) and reason.startswith(tuple(f"error {code} from " for code in DECISIONS))
+    return isinstance(reason, str) and reason.startswith(_DECIDED)
 
 
 def error_body(code: int, text: str, **fields: Json) -> dict[str, Json]:

@@ -23,6 +23,7 @@ import marshal
 import sys
 import sysconfig
 import zipfile
+from functools import cache
 from importlib.machinery import SourceFileLoader
 from importlib.util import MAGIC_NUMBER
 from pathlib import Path
@@ -109,7 +110,7 @@ def build_archive(
             name = f"splitbrain/{package}/{path.relative_to(source).as_posix()}"
             contents[name] = path.read_bytes()
             if path.suffix == ".py":
-                contents[f"{name}c"] = _compiled(path)
+                contents[f"{name}c"] = _compiled(path, contents[name])
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
     for root in () if extra is None else (extra, *siblings):
         contents |= _user_files(root)
@@ -143,8 +144,9 @@ def _imports(extra: Path) -> bytes:
     return IMPORTS.format(origin=str(extra.resolve().parent), paths=own).encode()
 
 
-def _compiled(path: Path) -> bytes:
-    """Return a module as a .pyc that is not compared with its source (PEP 552)."""
+@cache
+def _compiled(path: Path, _source: bytes) -> bytes:
+    """Return a module as a .pyc that is not compared with its source (PEP 552). An edit misses the cache."""
     code = SourceFileLoader(path.stem, str(path)).get_code(path.stem)
     # Marshal's output depends on reference counts, so it gets a private copy.
     copy = marshal.loads(marshal.dumps(code))  # noqa: S302  what was just written

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import cached_property
 from itertools import count, cycle
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -103,8 +104,9 @@ class Calls:
         others = (other for other in self.names if self._keys[other] & self._keys[name])
         return list(dict.fromkeys([name, *others]))
 
+    @cached_property
     def sequences(self) -> list[list[Sampled]]:
-        """Return sequences of calls that the workload makes on one key. Pairs are left out."""
+        """Sequences of calls that the workload makes on one key. Pairs are left out."""
         if self._workload.awaited_notes:
             return []
         by_key: dict[str, list[Sampled]] = defaultdict(list)

@@ -83,7 +83,7 @@ def exercises(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: bo
 
 
 def _replays(calls: Calls, before: Mapping[str, tuple[str, ...]], *, listens: bool) -> Iterator[Exercise]:
-    for sequence in calls.sequences():
+    for sequence in calls.sequences:
         # The workload makes its own calls in due course. Other set-up that `sweeps` names is needed first.
         named = dict.fromkeys(earlier for name, _ in sequence for earlier in before[name])
         set_up = tuple(earlier for earlier in named if earlier not in calls.names)

@@ -1,3 +1,5 @@
+from copy import copy
+from functools import cache
 from types import SimpleNamespace
 
 import pytest
@@ -5,8 +7,20 @@ import pytest
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.sweep import messages
 from splitbrain.search.sweep.balance import imbalances
+from splitbrain.search.sweep.calls import calls_of
 
 from .wire import ADAPTER, Wire
+
+
+@cache
+def shop(workload, nodes):
+    """Return a prepared run and its calls. Sampling those takes longer than most tests."""
+    usual = prepare(
+        RunOptions(
+            f"{ADAPTER}:Shop", workload=f"{ADAPTER}:{workload}", faults=(), on="local", nodes=f"app={nodes}"
+        )
+    )
+    return usual, calls_of(usual)
 
 
 @pytest.fixture
@@ -14,15 +28,8 @@ def learn(monkeypatch):
     """Return a function that gives a program's steps, each with its mark, and the doubts."""
 
     def learned(program, tick=lambda wire: None, workload="Orders", faults=("lose-reply",), nodes=1):
-        usual = prepare(
-            RunOptions(
-                f"{ADAPTER}:Shop",
-                workload=f"{ADAPTER}:{workload}",
-                faults=(),
-                on="local",
-                nodes=f"app={nodes}",
-            )
-        )
+        usual, calls = shop(workload, nodes)
+        monkeypatch.setattr(messages, "calls_of", lambda _: copy(calls))
         steps, lessons = messages.MessageSteps(usual, faults, None), 0
         while (plan := steps.next_lesson()) is not None:
             lessons += steps.teaches_steps
