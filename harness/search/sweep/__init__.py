@@ -10,7 +10,7 @@ SoCC 2021) the calls between services. This package does both for unmodified pro
       lessons.py        the trials without faults; with declared.py
       scenarios.py      the steps and rivals that those show; with operation_runs.py and novelty.py
       message_faults.py the faults at each step; races.py tells whether their rivals got in
-      occasional.py     what is tried instead of a step that comes only on some calls
+      occasional.py     how to reach a step that comes only on some calls
       books.py          why each other message is no step; with beats.py and background_writes.py
       accounts.py       the books in words; balance.py checks their sums
     crash_points.py   the steps of a store: its calls on the disk

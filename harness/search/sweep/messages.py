@@ -83,7 +83,7 @@ class MessageSteps(Steps):
         self._owed: dict[str, set[MessagePoint]] = {}
         """The steps for whose sake fresh keys were given up."""
         self._polling, self._timers, self._pace, self._races = Polling(()), Timers(), Pace(), Races()
-        self._occasional = OccasionalSteps()
+        self._occasional = OccasionalSteps(self._calls)
         self._usual: set[MessagePoint] = set()
         self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
         self._recovery_kinds: set[MessagePoint] = set()
@@ -193,7 +193,8 @@ class MessageSteps(Steps):
         if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
             return False
         firsts = [first for name in self._calls.names for first in lessons.first_calls(name)]
-        self._occasional = OccasionalSteps([each for one in firsts for each in self._faults.at_steps(one)])
+        at_first_calls = [experiment for first in firsts for experiment in self._faults.at_steps(first)]
+        self._occasional = OccasionalSteps(self._calls, at_first_calls, lessons.runs)
         self._races = Races(lessons.runs, [*every, *firsts])
         self._books, self._log, self._polling = books, log, lessons.polling
         self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
@@ -242,19 +243,24 @@ class MessageSteps(Steps):
     # Trying
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        """Begin with the first trial without its fault, so that connections and scripts are set up."""
-        first = script_of(experiments[0])
-        control = replace(experiments[0], how=replace(first, faults=()), attempts=0, was_turned_away=False)
-        if not first.is_first:
-            experiments = [control, *experiments]
-        elif self._has_jobs:  # the fault may cost the only job, and a run without jobs proves nothing
-            experiments = [*experiments, control]
-        untimed = self._calls.trials([script_of(experiment) for experiment in experiments])
-        planned = []
-        for experiment, trial in zip(experiments, untimed, strict=True):
-            timed = self._pace.timed(trial, is_first=first.is_first, is_second_try=experiment.attempts > 0)
-            planned.append(replace(timed, delay=LATE_RIVAL_SECONDS) if experiment.was_turned_away else timed)
+        first, warm_up = script_of(experiments[0]), self._warm_up(experiments[0])
+        scripts = [*warm_up, *map(script_of, experiments)]
+        if first.is_first and self._has_jobs:
+            # The fault may cost the only job, and a run without jobs proves nothing.
+            scripts.append(replace(first, faults=()))
+        planned = [self._pace.timed(trial, is_first=first.is_first) for trial in self._calls.trials(scripts)]
+        for place, experiment in enumerate(experiments, len(warm_up)):
+            if experiment.attempts:
+                planned[place] = self._pace.timed(planned[place], is_first=first.is_first, is_second_try=True)
+            if experiment.was_turned_away:
+                planned[place] = replace(planned[place], delay=LATE_RIVAL_SECONDS)
         return self._plan(planned)
+
+    def _warm_up(self, first: Experiment) -> list[Script]:
+        """Return what runs before a run's first experiment, so that connections and scripts are set up."""
+        if script_of(first).is_first:
+            return []
+        return self._occasional.lead_up(first) or [replace(script_of(first), faults=())]
 
     def _plan(self, planned: Iterable[Trial]) -> Plan:
         # What a set-up leaves to the background would be taken for the steps of the operation.
@@ -267,6 +273,8 @@ class MessageSteps(Steps):
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
         """The second try of a lost reply follows no other fault: see `_may_be_out_of_retries`."""
         if script_of(one).is_first or (other.fault == trials.LOSE_REPLY and other.attempts):
+            return one is other
+        if self._occasional.lead_up(one) or self._occasional.lead_up(other):
             return one is other
         if one.group != other.group or not self._has_jobs:
             return one.group == other.group
@@ -284,7 +292,7 @@ class MessageSteps(Steps):
 
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         log = read_trials(run)
-        records = log.trials if script_of(experiments[0]).is_first else log.trials[1:]
+        records = log.trials[len(self._warm_up(experiments[0])) :]
         observed = [
             Observed(
                 is_reached=self._is_reached(script_of(experiment), record),
@@ -299,13 +307,13 @@ class MessageSteps(Steps):
                 is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
                 is_certain=not log.rehearsed,
                 follow_ups=list(self._faults.in_recovery(experiment, record, self._polling, self._usual)),
-                substitutes=self._occasional.instead_of(experiment),
+                at_first_call=self._occasional.at_first_call(experiment),
             )
             for experiment, record in zip(experiments, records, strict=False)
         ]
         for experiment, seen, record in zip(experiments, observed, records, strict=False):
             self._book_news(record, seen.follow_ups)
-            if seen.substitutes and not seen.is_reached:
+            if seen.at_first_call and not seen.is_reached:
                 self.remarks.append(remark_on_occasional_steps(experiment))
         return observed
 

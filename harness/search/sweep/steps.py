@@ -39,8 +39,8 @@ class Observed:
     is_certain: bool = True
     follow_ups: list[Experiment] = field(default_factory=list)
     """Second faults, at the steps by which the system recovered from this one."""
-    substitutes: list[Experiment] = field(default_factory=list)
-    """Experiments that try the same where its step is sure to come. They are needed if it was missed."""
+    at_first_call: list[Experiment] = field(default_factory=list)
+    """Experiments that try the same where its step is sure to come. They are added if it was missed."""
 
 
 class Steps(ABC):

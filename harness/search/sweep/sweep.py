@@ -208,10 +208,8 @@ class Sweep:
             self.grid.experiments.remove(experiment)
             self._add([other])
         elif not seen.is_reached:
-            self._add(seen.substitutes)
+            self._add(seen.at_first_call)
             self._leave_open([experiment], Result.NOT_REACHED, "", case_run)
-            if seen.substitutes and experiment.result is Result.NOT_REACHED:
-                self.grid.experiments.remove(experiment)
         elif seen.unjudged or experiment.found:
             experiment.attempts = ATTEMPTS  # a silence may be a bug that a luckier try would hide
             self._leave_open([experiment], Result.NOT_JUDGED, seen.unjudged, case_run)

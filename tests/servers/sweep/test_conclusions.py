@@ -151,19 +151,19 @@ def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
 
 
 @pytest.mark.parametrize(
-    ("effect", "valid"), [("harmless", True), ("seen at once", False), ("never comes", "unknown")]
+    ("effect", "valid"), [("harmless", "unknown"), ("seen at once", False), ("never comes", "unknown")]
 )
-def test_a_step_that_keeps_being_missed_is_decided_by_its_substitute(effect, valid):
-    class Substituting(Model):
+def test_a_step_that_keeps_being_missed_may_break_at_the_first_call_but_never_passes(effect, valid):
+    class Occasional(Model):
         def observe(self, experiments, run):
-            substitutes = [Experiment(group="first", step="0", fault=effect, how=Script("f"))]
+            firsts = [Experiment(group="first", step="0", fault=effect, how=Script("f"))]
             return [
-                replace(seen, substitutes=substitutes * (each.group == "f"))
+                replace(seen, at_first_call=firsts * (each.group == "f"))
                 for each, seen in zip(experiments, super().observe(experiments, run), strict=True)
             ]
 
-    verdict = swept(grid_of(["never comes"]), kind=Substituting)
-    assert (verdict["valid"], [row["group"] for row in verdict["grid"]]) == (valid, ["first"])
+    verdict = swept(grid_of(["never comes"]), kind=Occasional)
+    assert (verdict["valid"], [row["group"] for row in verdict["grid"]]) == (valid, ["f", "first"])
 
 
 @pytest.mark.parametrize(("strays", "valid"), [(MAX_STRAYS - 1, True), (MAX_STRAYS, "unknown")])

@@ -163,6 +163,15 @@ def test_a_job_is_swept_although_another_operations_job_sends_the_same_request(o
     assert [found["cause"]["group"] for found in verdict["violations"]] == ["refund after order"] * retries
 
 
+@pytest.mark.nightly
+@pytest.mark.parametrize("falls_back", [True, False])
+def test_a_bug_is_found_that_only_a_later_block_of_numbers_has(on_redis, tmp_path, falls_back):
+    words = (f"--setting=falls_back={json.dumps(falls_back)}", "--steps=messages", "--faults=lose-reply")
+    verdict = sweep(f"{HERE}/blocks.py:Blocks", *words, folder=tmp_path)
+    assert verdict["valid"] is (not falls_back)
+    assert [found["cause"]["was_alone"] for found in verdict["violations"]] == [True] * falls_back
+
+
 def race_of_cas(system, fault, label, *words, takes=0, folder):
     trial = {
         "takes": takes,
