@@ -160,8 +160,8 @@ def conduct(
                 carry_out = machines.simulated if simulated else machines.real
                 for done in carry_out(schedule.numbers(simulated=simulated)):
                     kept.update(done.findings)
-                    often = any(kept[finding] > MAX_RUNS_KEPT_PER_FINDING for finding in done.findings)
-                    run = keep(campaign, done, often=often)
+                    rarest = min((kept[finding] for finding in done.findings), default=0)
+                    run = keep(campaign, done, often=rarest > MAX_RUNS_KEPT_PER_FINDING)
                     journal.append(run)
                     schedule.over(run)
                     progress(schedule, run)

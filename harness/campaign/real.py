@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..backends.capabilities import STEPS, can
-from ..findings.fingerprint import fingerprint
+from ..findings.fingerprint import fingerprints
 from ..plugins import registry
 from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
@@ -38,7 +38,7 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
     longest = spec.plan.duration + spec.plan.recovery + skip_idle_seconds(spec.settings)
     verdict = Subcommand(run_words(options), store, longest).wait()
     violations = () if test.canary else verdict.get("violations")
-    run = run.with_verdict(verdict, fingerprint(run.system, violations).id if violations else "")
+    run = run.with_verdict(verdict, *(finding.id for finding in fingerprints(run.system, violations or ())))
     if run.verdict == FAILED:
         return run
     measured = {

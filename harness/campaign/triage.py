@@ -85,8 +85,9 @@ def what_was_found(
         known, moved = findings(index, today), moves(remarks, index)
     groups: dict[str, list[Run]] = defaultdict(list)
     for run in failing:
-        (shape,) = map(current_id, run.findings)
-        groups[moved.get(run.where or "") or moved.get(shape, shape)].append(run)
+        leading, *others = (moved.get(name, name) for name in map(current_id, run.findings))
+        for name in dict.fromkeys([moved.get(run.where or "", leading), *others]):
+            groups[name].append(run)
     found = []
     for each in known:
         if runs := groups.pop(each.id, None):
@@ -94,7 +95,7 @@ def what_was_found(
             of = sum(ran[subject] for subject in {subject_of(run) for run in runs})
             found.append(_found(campaign, finding, runs, of))
     found.sort(key=lambda each: (not each.is_wanting, -each.runs))
-    return found, sum(map(len, groups.values()))
+    return found, len({run.number for runs in groups.values() for run in runs})
 
 
 def subject_of(run: Run) -> Subject:

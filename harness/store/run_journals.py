@@ -89,6 +89,8 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     steps: int = 0
     outcomes: Mapping[str, int] = {}
     """The number of its operations that ended as ok, fail and info."""
+    functions: Mapping[str, tuple[int, int]] = {}
+    """How often each kind of operation was tried, and how often it was ok."""
     coverage: Any = None
     case: Any = None
     """The specification of a run of the guided search, in the journals of earlier releases."""
@@ -104,7 +106,7 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     plan: Any = None
     runs: int = 1
 
-    def with_verdict(self, verdict: Mapping[str, Any], finding: str = "") -> Self:
+    def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:
         """Return the run with the result that `splitbrain run --json` printed."""
         if verdict.get("error"):
             return replace(self, verdict=FAILED, reason=verdict["reason"], causes=("harness-error",))
@@ -113,7 +115,7 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
             self,
             verdict=word,
             kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
-            findings=(finding,) if finding else (),
+            findings=findings,
             reason="" if word == "valid" else verdict["reason"],
             causes=tuple(verdict.get("causes", ())),
             under_faults=_seconds_under_faults(verdict),

@@ -9,7 +9,7 @@ import pytest
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import Journal
 from splitbrain.campaign.summary import summarise
-from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
 from splitbrain.findings.marks import change_remark
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
@@ -61,7 +61,9 @@ def keep(store, name, violations, needs):
     return {
         "verdict": "invalid",
         "kinds": tuple(each["kind"] for each in violations),
-        "findings": ("-".join(filter(None, (fingerprint("raft", violations).id, needs))),),
+        "findings": tuple(
+            "-".join(filter(None, (one.id, needs))) for one in fingerprints("raft", violations)
+        ),
         "where": name,
     }
 
@@ -113,6 +115,18 @@ def test_what_people_said_of_a_finding_holds_for_campaigns(conclude, needs):
     assert summary["exit_code"] == 0
     (found,) = summary["findings"]
     assert (found["id"], found["state"], found["in_campaign"]["runs"]) == (LOST_ID, "known", 2)
+
+
+@pytest.mark.parametrize(("known", "code"), [(1, 1), (2, 0)])
+def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known, code):
+    run = tuple(
+        {"kind": kind, "summary": kind, "evidence": {SIGNATURE: {"shape": kind, "seen": seen}}}
+        for seen, kind in enumerate(("CRASH", "LIN"))
+    )
+    names = [finding.id for finding in fingerprints("raft", run)][:known]
+    plan = "".join(KNOWN.format(what=f'finding = "{name}"', until="2026-11-21") for name in names)
+    summary = conclude(run, plan=plan)
+    assert (summary["exit_code"], len(summary["findings"])) == (code, 2)
 
 
 def test_a_fixed_finding_that_returns_is_not_excused_by_the_plan(conclude):

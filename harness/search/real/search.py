@@ -231,9 +231,7 @@ class Search:
         self._raise_if_hopeless(verdict, work)
         verdict = self._with_news_first(verdict)
         findings = fingerprints(self._space.system.name, verdict.get("violations") or ())
-        result = structs.replace(
-            begun.result.with_verdict(verdict), findings=tuple(finding.id for finding in findings)
-        )
+        result = begun.result.with_verdict(verdict, *(finding.id for finding in findings))
         case_run = replace(
             begun,
             result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
