@@ -307,12 +307,12 @@ class _Reader:
                 raise self.mistake(f"{sentence}{', '.join(sorted(tested))}.", ("known", number, "system"))
         for number, canary in enumerate(plan.canary):
             with self._at("canary", number, "bug"):
-                yield self._canary(canary)
+                yield self._canary(canary, backends[canary.on].hosts if canary.on in backends else ())
         for on in sorted(backends.keys() - {each.on for each in plan.canary}):
             system, bug = USUAL_CANARY
             yield self._canary(Canary(system=system, bug=bug, on=on), backends[on].hosts)
 
-    def _canary(self, canary: Canary, hosts: tuple[NamedHost, ...] = ()) -> Test:
+    def _canary(self, canary: Canary, hosts: tuple[NamedHost, ...]) -> Test:
         found = registry.find("systems", self._beside(canary.system))
         bugs = tuple(bug.name for bug in named_bugs(found.value, (canary.bug,)))
         runs = SIMULATED_TRIES if is_simulated(canary.on) else REAL_TRIES

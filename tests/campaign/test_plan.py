@@ -90,3 +90,11 @@ def test_a_mistake_is_told_with_its_line_and_column(tmp_path, text, line, column
         plan_of(tmp_path, text)
     assert str(caught.value).startswith(f"{tmp_path / 'night.toml'}:{line}:{column}: ")
     assert sentence in str(caught.value)
+
+
+def test_a_canary_of_ones_own_runs_on_the_hosts_of_the_tests(tmp_path):
+    path = tmp_path / "night.toml"
+    canary = '[[canary]]\nsystem = "kv"\nbug = "ack-before-sync"\non = "ssh"\n'
+    path.write_text(f'{HEAD}system = "kv"\non = "ssh"\nhosts = ["127.0.0.1"]\n{canary}')
+    _, (tested, own) = read_plan(path)
+    assert (own.canary, own.hosts) == (True, tested.hosts)
