@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 KV_CASE = Path(__file__).parents[1] / "replays" / "kv-ack-before-sync.json"
+TOY = f"{Path(__file__).parents[1]}/servers/toy.py:Toy"
 
 
 @pytest.fixture
@@ -93,6 +94,7 @@ def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explor
         (["raft", "--faults", "earthquake"], "no fault 'earthquake'"),
         (["kv", "--faults", ""], "the list is empty"),
         (["kv", "--case", "3"], "--case needs --every-crash"),
+        ([TOY, "--sweep", "--fail-fast", "--keep-going"], "contradict each other"),
         (["kv", "--seeds", "0"], "seeds"),
         (["kv", "--every-crash", "--case", "missing.json"], "missing.json"),
         (["kv", "--every-crash", "--case", KV_CASE, "--nodes", "1"], "has its own nodes"),

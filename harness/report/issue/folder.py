@@ -41,10 +41,13 @@ from .markdown import Material, render_issue
 from .trial_logs import lines_of_trial
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...faults.trials import Trial
 
 
 ISSUE = "issue.md"
+SEEN_ONCE = "It was seen in one run, and how often it recurs has not been measured."
 LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
 WORK, HERE = "@WORK@", "@HERE@"
 """These stand for the folder that a start script makes, and for the one that it is in."""
@@ -102,7 +105,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             functions=_functions(run),
             starts=starts,
             logs=_logs(run, record, violation, verdict),
-            recurrence=list(_recurrence(directory, kind, has_trials=bool(record.spec.plan.trials))),
+            recurrence=list(_recurrence(directory, kind, record.spec.plan.trials or ())),
             command=_command(record, run),
             struck_nodes=struck,
             shrunk=shrunk,
@@ -210,16 +213,18 @@ def _logs(
     return lines
 
 
-def _recurrence(directory: RunDirectory, kind: str, *, has_trials: bool) -> Iterator[str]:
+def _recurrence(directory: RunDirectory, kind: str, trials: Sequence[Trial]) -> Iterator[str]:
+    if trials:  # a sweep's other runs aim at other steps, so their number says nothing about this one
+        if sum(len(trial.faults) for trial in trials) == 1:
+            yield "The fault was aimed at that exact step. How often it recurs there has not been measured."
+        else:
+            yield SEEN_ONCE
+        return
     shrunk = read_shrunk(directory).get(kind, {})
     if shrunk.get("of"):
         yield f"With these steps it showed in {shrunk['failed']} of {plural(shrunk['of'], 'fresh run')}."
     if said := on_ext4(shrunk):
         yield said
-    if has_trials:  # a sweep's other runs aim at other steps, so their number says nothing about this one
-        if not shrunk.get("of"):
-            yield "The fault was aimed at that exact step. How often it recurs there has not been measured."
-        return
     store, name = directory.path.resolve().parents[1], "/".join(directory.path.resolve().parts[-2:])
     with closing(Index(store)) as index:
         index.refresh(time.time_ns())
@@ -231,7 +236,7 @@ def _recurrence(directory: RunDirectory, kind: str, *, has_trials: bool) -> Iter
                 )
                 return
     if not shrunk.get("of"):
-        yield "It was seen in one run, and how often it recurs has not been measured."
+        yield SEEN_ONCE
 
 
 # A node's data folder as a strike left it.

@@ -55,6 +55,7 @@ EXT4_RUNS = 3
 FILES_SHARE = 0.5
 """The search for the file may add this share to the time of a shrink."""
 SAME_MOMENT_NS = 100_000_000
+"""Violations that show this close together count as one failure. Which of them comes first is chance."""
 
 
 class ShrinkStep(NamedTuple):
