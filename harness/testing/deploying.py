@@ -17,14 +17,14 @@ from splitbrain.systems.system import System
 
 from ..api import execute_run
 from ..backends.capabilities import LOCAL, NETNS, usual_backend
-from ..errors import UsageError
+from ..errors import MISSED, VALID, UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
 from ..spec.keywords import run_options
 from ..spec.record import read_record
 from ..support.guests import secrets_forgotten
-from .failures import Inconclusive, ViolationFound
+from .failures import Inconclusive, SimulationFailure, ViolationFound
 from .simulating import reference
 
 if TYPE_CHECKING:
@@ -62,6 +62,7 @@ def deploy(
     Raises:
         ViolationFound: a property was violated; the text is that of `splitbrain run`.
         Inconclusive: nothing broke, but too little happened for a pass.
+        SimulationFailure: the run was valid, but missed a bound of `require`.
         UsageError: the arguments don't fit together.
     """
     __tracebackhide__ = True
@@ -76,7 +77,7 @@ def deploy(
     store = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
     with secrets_forgotten():
         verdict, run = execute_run(prepare(asked), store)
-    if verdict.valid is True:
+    if verdict.exit_code == VALID:
         return Deployment(verdict, run.path)
     text = render_verdict(verdict.to_json(), width=WIDTH, colour=False)
     if verdict.valid is False:
@@ -84,6 +85,8 @@ def deploy(
         raise ViolationFound(
             text, kinds=kinds, seed=read_record(run).spec.seed, narrative=text, path=run.path
         )
+    if verdict.exit_code == MISSED:
+        raise SimulationFailure(text)
     raise Inconclusive(text)
 
 

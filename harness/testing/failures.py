@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not errors
-    """The base class of the failures of `simulate` and `replay`."""
+    """The base class of the failures of `simulate`, `replay` and `deploy`."""
 
     def __str__(self) -> str:
         return plain(super().__str__())  # it quotes nodes, and pytest prints it as it is

@@ -77,3 +77,10 @@ def test_a_class_that_nodes_can_not_find_is_said_so(deployer):
 
     with pytest.raises(UsageError, match="can't be deployed"):
         deployer(Local)
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_deployment_that_misses_a_required_bound_fails(deployer):
+    with pytest.raises(AssertionError, match=r"p99<=0\.001ms"):
+        deployer("kv", faults=[], seconds=2, require="p99<=0.001ms")
