@@ -1,6 +1,6 @@
 """Systematic crash testing: a kill and a power cut after each effect of a small scenario.
 
-A node may crash after any effect: a write, a sync, a message, a reply or a note. The window in which a crash
+A node may crash after any effect: a write, a sync, a message or a reply. The window in which a crash
 does harm may be one effect wide, and random times rarely hit it. So the scenario runs once to count its
 effects (the census), and then once for each point, identically up to a crash there. Points with small
 ordinals come first. They include the rare effects of every node, such as votes and snapshots, so a search
@@ -10,7 +10,7 @@ that is cut short has still tried every kind.
 from __future__ import annotations
 
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -25,9 +25,10 @@ from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
 from ..spec.run_spec import RunSpec, places
 from ..support.workers import results
+from .successes import Successes, functions_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from .generate.space import Space
 
@@ -49,6 +50,9 @@ class Crash(NamedTuple):
     point: CrashPoint
     kinds: tuple[str, ...]
     summary: str
+    undecided: str = ""
+    """Why a check of its run was not decided."""
+    functions: Mapping[str, tuple[int, int]] = {}
 
 
 @dataclass(frozen=True)
@@ -63,6 +67,8 @@ class CrashSearch:
     interrupted: bool = False
     divergence: str = ""
     """How a run of the case differed when it was repeated in another process."""
+    undecided: tuple[Crash, ...] = ()
+    successes: Successes = field(default_factory=Successes)
 
 
 @dataclass(frozen=True)
@@ -119,7 +125,8 @@ def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint) -> Crash:
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
     assessment = assess(resolved, outcome)
     summary = assessment.violations[0].summary if assessment.kinds else ""
-    return Crash(point, assessment.kinds, summary)
+    undecided = next((check.reason for check in assessment.checks if check.valid == "unknown"), "")
+    return Crash(point, assessment.kinds, summary, undecided, functions_of(resolved, outcome))
 
 
 def crash_everywhere(
@@ -139,16 +146,31 @@ def crash_everywhere(
         return CrashSearch(case, 0, 0, (), monotonic() - begun, divergence=divergence.sentence())
     points = crash_points(case, resolved, ways=ways)
     runs = results(CrashTask(case, tuple(points)), range(len(points)), jobs)
-    tried, harmful, interrupted = 0, list[Crash](), False
+    tried, harmful, undecided, interrupted = 0, list[Crash](), list[Crash](), False
+    successes = Successes()
     try:
         with closing(runs):
             for tried, (_, crash) in enumerate(runs, 1):
-                harmful += [crash] if crash.kinds else []
+                successes.add(crash.functions)
+                if crash.kinds:
+                    harmful.append(crash)
+                elif crash.undecided:
+                    undecided.append(crash)
                 progress(tried, len(points), len(harmful))
                 if (harmful and stop_at_first) or (seconds is not None and monotonic() - begun >= seconds):
                     break
     except KeyboardInterrupt:
         interrupted = True
     order = {point: number for number, point in enumerate(points)}
-    harmful.sort(key=lambda crash: order[crash.point])
-    return CrashSearch(case, len(points), tried, tuple(harmful), monotonic() - begun, interrupted)
+    for crashes in (harmful, undecided):
+        crashes.sort(key=lambda crash: order[crash.point])
+    return CrashSearch(
+        case,
+        len(points),
+        tried,
+        tuple(harmful),
+        monotonic() - begun,
+        interrupted,
+        undecided=tuple(undecided),
+        successes=successes,
+    )

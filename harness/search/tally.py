@@ -13,6 +13,7 @@ from .extent import Extent
 from .generate.cases import draw
 from .generate.space import Limits
 from .passing import Undecided
+from .successes import Successes
 
 if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
@@ -50,6 +51,7 @@ class SearchResult:
     """The runs that did not pass, by seed."""
     passed: Counter[tuple[str, ...]] = field(default_factory=Counter)
     """The number of valid runs, by the faults that they had."""
+    successes: Successes = field(default_factory=Successes)
 
     def add(self, run: Run) -> None:
         """Count a run."""
@@ -57,6 +59,7 @@ class SearchResult:
         self.virtual += run.ended
         self.steps += run.steps
         self.outcomes.update(run.outcomes)
+        self.successes.add(run.functions)
         self.divergence = self.divergence or run.divergence
         if run.nodes:
             self.extent.add(run.seed - self.first + 1, run.nodes, run.states, run.faults)

@@ -27,6 +27,7 @@ from ..verdict import causes_of
 from .extent import states_of
 from .generate.cases import draw
 from .generate.space import Limits, Space, Vocabulary, open_space
+from .successes import functions_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -132,6 +133,7 @@ def summarise(
         states=tuple(sorted(crc32(repr(state).encode()) for state in states_of(outcome))),
         faults=tuple(sorted(case.faults)),
         outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
+        functions=functions_of(resolved, outcome),
     )
     return run, outcome
 

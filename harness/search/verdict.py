@@ -111,6 +111,8 @@ def doubts(search: SearchResult, *, may_be_short: bool) -> Iterator[str]:
             f"In {runs} runs no operation succeeded, so nothing was tested: "
             f"{failed} failed, {unknown} had an unknown outcome. Do the nodes answer?"
         )
+    elif unserved := search.successes.doubt():
+        yield unserved
     missed = () if search.findings else search.task.bugs
     yield from doubts_about_runs(runs, search.undecided, interrupted=search.interrupted, missed_bugs=missed)
     if few and not may_be_short:
@@ -134,6 +136,20 @@ def verdict_of_crashes(search: CrashSearch, files: Mapping[str, str]) -> dict[st
     elif search.tried < search.points or not search.points:
         valid = "unknown"
         reason = f"No violation at the {search.tried} of {search.points} crash points that were tried."
+    elif search.undecided:
+        valid = "unknown"
+        reason = (
+            f"The runs at {len(search.undecided)} of {search.points} crash points were inconclusive: "
+            f"{search.undecided[0].undecided}"
+        )
+    elif unserved := search.successes.doubt():
+        valid, reason = "unknown", unserved
+    elif search.case.bugs:
+        valid = "unknown"
+        reason = (
+            f"The seeded bug {' and '.join(search.case.bugs)} showed at none of the {search.points} crash "
+            "points: try another --case."
+        )
     else:
         valid, reason = True, f"No crash at any of the {search.points} points violated a property."
     system = registry.find("systems", search.case.system).value

@@ -11,6 +11,26 @@ from splitbrain.search.verdict import verdict_of_crashes
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 
+MUTE = """
+from splitbrain.systems import Node, Role, System
+
+
+class Store(Node):
+    def serve_write(self, request, key, value):
+        if {}:
+            self.reply(request, dict(type="write_ok"))
+        else:
+            self.refuse(request, 13, "crashed")
+
+    def serve_any(self, request, operation):
+        pass
+
+
+class Mute(System):
+    name, summary, workloads = "mute", "answers no read", ("read-write",)
+    roles = dict(node=Role(Store, 1))
+"""
+
 
 def small(*bugs):
     case = scenario(open_space("kv", bugs, Limits()))
@@ -44,7 +64,24 @@ def test_an_early_answer_is_detected_at_power_cuts_alone(jobs):
 def test_no_crash_harms_the_sane_system():
     search = crash_everywhere(small())
     assert search.tried == search.points > 50
-    assert not search.harmful
+    assert verdict_of_crashes(search, {})["valid"] is True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("answers_writes", "said"), [(True, "No read succeeded"), (False, "were inconclusive")]
+)
+def test_a_store_that_leaves_requests_unanswered_does_not_pass(tmp_path, answers_writes, said):
+    (tmp_path / "mute.py").write_text(MUTE.format(answers_writes))
+    search = crash_everywhere(scenario(open_space(f"{tmp_path}/mute.py:Mute", (), Limits())))
+    verdict = verdict_of_crashes(search, {})
+    assert (verdict["valid"], said in verdict["reason"]) == ("unknown", True), verdict["reason"]
+
+
+@pytest.mark.slow
+def test_a_seeded_bug_that_no_crash_shows_is_no_pass():
+    verdict = verdict_of_crashes(crash_everywhere(small("ack-before-sync"), ways=[False]), {})
+    assert (verdict["valid"], "showed at none" in verdict["reason"]) == ("unknown", True)
 
 
 def test_a_system_whose_runs_differ_elsewhere_is_not_searched():

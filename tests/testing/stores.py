@@ -159,6 +159,13 @@ class Mute(Store):
         pass
 
 
+class Unreadable(Store):
+    """Aborts every read, which counts as an answer."""
+
+    def serve_read(self, request, key):
+        self.refuse(request, 14, "aborted")
+
+
 class Raising(Store):
     """Trips over a cas."""
 

@@ -206,6 +206,11 @@ def test_runs_in_which_nothing_ever_succeeds_prove_nothing(stores, monkeypatch):
         simulate(stores.Mute, nodes=1, seeds=3, check_determinism=False)
 
 
+def test_runs_in_which_no_read_ever_succeeds_prove_nothing(stores):
+    with pytest.raises(Inconclusive, match="read succeeded in"):
+        simulate(stores.Unreadable, nodes=1, seeds=5, workload="register", check_determinism=False)
+
+
 def test_settings_of_the_test_win_over_those_of_the_system(stores):
     seen = set()
 

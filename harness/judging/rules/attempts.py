@@ -162,19 +162,24 @@ class Attempts:
 
 
 def unseen(functions: Mapping[str, Track], counts: Mapping[str, int]) -> list[str]:
+    """Return `missing_beyond_chance` for the attempts of one run."""
+    return missing_beyond_chance({f: len(track) for f, track in functions.items()}, counts)
+
+
+def missing_beyond_chance(tried: Mapping[str, int], counts: Mapping[str, int]) -> list[str]:
     """Return the functions of which `counts` has none, unless so few were counted that it may be chance.
 
     A function that makes a share p of the run is missing from n operations by chance with probability
     (1 - p)^n. That is no excuse where nothing was counted, or for one that the run never attempted.
     """
-    total, counted = sum(map(len, functions.values())), sum(counts.values())
+    total, counted = sum(tried.values()), sum(counts.values())
 
-    def may_be_chance(track: Track) -> bool:
-        if not counted or not track:
+    def may_be_chance(tries: int) -> bool:
+        if not counted or not tries:
             return False
-        return (1 - len(track) / total) ** counted >= SIGNIFICANCE_LEVEL
+        return (1 - tries / total) ** counted >= SIGNIFICANCE_LEVEL
 
-    return [f for f, track in functions.items() if not counts[f] and not may_be_chance(track)]
+    return [f for f, tries in tried.items() if not counts[f] and not may_be_chance(tries)]
 
 
 def commonest_errors(errors: Iterable[Any]) -> list[tuple[str, int]]:
