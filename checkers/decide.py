@@ -144,6 +144,11 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     return replace(result, checker=level, reason=result.reason + remark)
 
 
+def is_transactional(model: Model) -> bool:
+    """Return whether the isolation levels that a history's test names apply to a model."""
+    return bool(model.dependencies) or isinstance(model, ClosedPredicate)
+
+
 def _level(history: History, model: Model, asked: str | None) -> str:
     """Return the level to decide: the one asked for, else the one that was tested, else the strongest.
 
@@ -151,7 +156,7 @@ def _level(history: History, model: Model, asked: str | None) -> str:
         ModelMismatch: it is about real time, and the history has no clock.
     """
     tested = history.tested
-    has_levels = model.dependencies or isinstance(model, ClosedPredicate)
+    has_levels = is_transactional(model)
     named = tested.levels if tested and has_levels else ()
     level = asked or next((each for each in reversed(LEVELS) if each in named), None)
     level = level or (STRICT if has_levels else LINEARIZABLE)

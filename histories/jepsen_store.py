@@ -27,6 +27,8 @@ HEAD_BYTES = 1 << 20
 SAME_NAMES = ("broadcast", "echo", "g-counter", "g-set", "kafka", "pn-counter", "unique-ids")
 OF_MAELSTROM = {name: name for name in SAME_NAMES} | {"lin-kv": "cas-register"}
 """The models of Maelstrom's workloads. Transactional workloads are recognised by shape."""
+BESIDE_TRANSACTIONS = frozenset({"init", "await-init", "final-read"})
+"""The other operations of a test of predicates."""
 RUN_FOLDER = re.compile(r"[0-9]{8}T[0-9]{6}.*|latest|current")
 WORKLOAD = re.compile(rb"(?:\s:workload :|\s-w |\s--workload[ =])([a-z-]+)")
 LEVELS = re.compile(
@@ -59,7 +61,7 @@ def tested(history: Path, functions: Collection[str]) -> Tested | None:
         folder = folder.parent.parent
     logs = {name: _beginning(folder / name) for name in ("jepsen.log", "test.jepsen")}
     workload, source = _maelstrom_workload(folder, logs["jepsen.log"])
-    if set(functions) == {"txn"}:
+    if set(functions) - BESIDE_TRANSACTIONS == {"txn"}:
         return _of_transactions(logs, source if workload == "txn-rw-register" else "")
     if workload in OF_MAELSTROM:
         return Tested(OF_MAELSTROM[workload], source=source, starts_empty=True)

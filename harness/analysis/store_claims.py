@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from splitbrain.checkers.decide import is_transactional
 from splitbrain.checkers.isolation.level_names import LevelError, not_implied
 from splitbrain.checkers.isolation.levels import BANKS, SESSIONS
 from splitbrain.checkers.models.bank_total import BankTotal
@@ -33,7 +34,7 @@ def check_claims(case: Case, check: Callable[[Case], CheckResult]) -> list[Check
     if tested.assume and isinstance(case.model, RwRegister):
         case = _assuming(case, tested.assume)
     is_bank = case.model.name in (*BANKS, BankTotal.name)
-    if tested.levels and options.consistency is None and case.model.dependencies:
+    if tested.levels and options.consistency is None and is_transactional(case.model):
         results = [_check_level(case, name, check) for name in not_implied(tested.levels)]
     elif is_bank and tested.total is not None and not options.states_initial:
         results = [_check_total(case, tested.total, check)]

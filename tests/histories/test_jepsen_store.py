@@ -24,6 +24,10 @@ LOST_UPDATE = edn(
     ("txn", "[[:r 1 nil] [:w 1 1]]", "[[:r 1 nil] [:w 1 1]]"),
     ("txn", "[[:r 1 nil] [:w 1 2]]", "[[:r 1 nil] [:w 1 2]]"),
 )
+PHANTOM = edn(
+    ("txn", '[[:insert "x" 1]]', '[[:insert "x" 1]]'),
+    ("txn", "[[:rp [:= 1] nil] [:rp [:= 1] nil]]", '[[:rp [:= 1] {}] [:rp [:= 1] {"x" 1}]]'),
+)
 RUN = "20240131T101500.000Z"
 
 
@@ -138,6 +142,9 @@ FROM_THE_FUTURE = at_once("[[:r 1 1]]") + at_once("[[:w 1 1]]")
         (SERIAL, "[:serializable :never-heard-of]", "unknown", "never-heard-of serializable"),
         (FROM_THE_FUTURE, "[:read-committed :strong-session-PL-2]", False, "strong-session-read-committed"),
         (SERIAL, "[:session-guarantees]", "unknown", "session-guarantees"),
+        (PHANTOM, "[:repeatable-read :snapshot-isolation]", False, "snapshot-isolation repeatable-read"),
+        (PHANTOM, "[:repeatable-read :session-guarantees]", "unknown", "session-guarantees repeatable-read"),
+        (edn(("init", '{"y" 2}', '{"y" 2}')) + PHANTOM, "[:repeatable-read]", True, "repeatable-read"),
     ],
 )
 def test_every_level_in_the_list_is_checked_or_named_as_unchecked(
