@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from ..spec.record import Outcome
 
-ASSUMPTIONS = ("model", "initial", "nil_reads", "failed_cas", "keyed", "reading", "assume")
+ASSUMPTIONS = ("model", "initial", "initials", "nil_reads", "failed_cas", "keyed", "reading", "assume")
 """The assumptions in a certificate of linearizability."""
 SPARE_BYTES = 1 << 20
 """A certificate may have twice the size of its history plus this many bytes.
@@ -169,8 +169,7 @@ def differing_assumption(proof: Mapping[str, Any], recorded: Mapping[str, Any]) 
 
 
 def _named(assumption: str, value: Any) -> str:
-
-    words = {"model": "the model", "initial": "the initial value"}
+    words = {"model": "the model", "initial": "the initial value", "initials": "the keys' initial values"}
     return f"{words.get(assumption, '--' + assumption.replace('_', '-'))} {show(value)}"
 
 
@@ -179,7 +178,12 @@ def _recorded(run: RunDirectory) -> dict[str, Any]:
     from ..spec.record import read_record  # noqa: PLC0415  only a run needs it
 
     record = read_record(run)
-    recorded = {"model": record.model, "nil_reads": "exact", "failed_cas": "ignored"}
+    recorded: dict[str, Any] = {
+        "model": record.model,
+        "initials": [],
+        "nil_reads": "exact",
+        "failed_cas": "ignored",
+    }
     # The record may name user code, which `verify` must not run, so only built-in models are used.
     for model in BUILT_IN:
         if model.name == record.model:

@@ -135,6 +135,17 @@ def test_a_certificate_that_assumes_something_else_than_its_run_is_refused(nil_r
     assert "says nothing about the history. next: splitbrain check" in told
 
 
+def test_a_certificate_cannot_give_a_key_of_a_run_another_initial_value(run_of, tmp_path, capsys):
+    history = write(tmp_path / "history.jsonl", event(0, "invoke", "read", None), event(0, "ok", "read", 7))
+    model = next(model for model in BUILT_IN if model.name == "register")
+    proof = tmp_path / "proof.json"
+    proof.write_text(
+        json.dumps(check_linearizable(read_history(history), model, initials=[("x", 7)]).certificate)
+    )
+    assert main(["verify", str(proof), str(run_of(history, "register"))]) == 1
+    assert "assumes the keys' initial values" in capsys.readouterr().out
+
+
 def test_a_run_that_names_code_of_its_own_does_not_have_it_run(nil_read, run_of, tmp_path, capsys):
     proof, history = nil_read
     (tmp_path / "evil.py").write_text(f"open({str(tmp_path / 'ran')!r}, 'w')\n")
