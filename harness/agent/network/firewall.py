@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import re
 import socket
 from abc import ABC, abstractmethod
@@ -60,6 +61,14 @@ class Rule(NamedTuple):
     def counted_as(self) -> str:
         usual = "" if self.action != "drop" else "lost" if self.loss < 1 else "dropped"
         return usual if self.counter is None else self.counter
+
+
+def sparing_ssh() -> list[Rule]:
+    """Return the rules that keep our login open. It may come from or through a peer's host."""
+    port = os.environ.get("SSH_CONNECTION", "").rpartition(" ")[2]
+    if not port:
+        return []
+    return [Rule(None, int(port), action="accept", leaving=leaving) for leaving in (False, True)]
 
 
 class Firewall(ABC):

@@ -1,7 +1,8 @@
 """Injects faults into the real network between hosts.
 
 A rule matches the sender's address and the receiving node's port. Each node sends on its own connection, so
-it affects one direction of one link, and neither ssh nor any client.
+it affects one direction of one link, and neither ssh nor any client. A program with sockets of its own
+may use any port, so its rules match all but that of ssh.
 
 A host handles the links that begin or end at its nodes. Cuts and losses are applied on arrival
 (`firewall.py`), and delays on departure (`traffic_control.py`), so each is applied once.
@@ -25,7 +26,7 @@ from splitbrain.systems.external import OWN_SOCKETS
 from ..commands import UndoJournal
 from ..devices import NEED_DISKS
 from ..privileges import is_privileged
-from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for
+from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
 from .lapses import Lapses
 from .link_policy import LINK_CAPABILITIES, LinkPolicy, combine
 from .links import Links, ProxiedLinks
@@ -151,6 +152,8 @@ class RealLinks(Links):
             slow = policy.delay or policy.jitter or policy.duplicate or policy.rate
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))
+        if rules and self._every_port:
+            rules = [*sparing_ssh(), *rules]
         if rules and self._firewall is None:
             self._open_firewall()
         if self._firewall is not None:

@@ -9,12 +9,11 @@ direction, and the cut would not be one-way.
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING, Any
 
 from ..commands import UndoJournal
 from .delay import DelayedLink
-from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for
+from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
 from .host_links import EVERYWHERE
 from .lapses import Lapses
 from .link_policy import CLIENTS, LINK_CAPABILITIES, NO_POLICY, LinkPolicy, combine
@@ -56,8 +55,6 @@ class ServerLinks(Links):
         self._strikes: TcpStrikes | None = None
         self._tap: Tap | None = None
         self._delayed = {peer: DelayedLink() for peer in addresses}
-        self._ssh_port = os.environ.get("SSH_CONNECTION", "").rpartition(" ")[2]
-        """The controller may log in from, or through, the host of another node."""
 
     def config(self, node: str) -> dict[str, Any]:
         """Return where probes go and arrive."""
@@ -180,9 +177,7 @@ class ServerLinks(Links):
 
     def _rules(self, of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]]) -> Iterator[Rule]:
         """Yield the rules of all links. `of_link` gets a link, and a rule that matches its packets."""
-        if self._ssh_port:
-            yield Rule(None, int(self._ssh_port), action="accept")
-            yield Rule(None, int(self._ssh_port), action="accept", leaving=True)
+        yield from sparing_ssh()
         for host, peer in self._peers.items():
             yield from of_link((peer, self._node), Rule(host))
             yield from of_link((self._node, peer), Rule(host, leaving=True))

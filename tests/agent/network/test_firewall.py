@@ -9,8 +9,10 @@ import pytest
 from splitbrain.agent import commands
 from splitbrain.agent.commands import UndoJournal, undo_all
 from splitbrain.agent.network.firewall import Iptables, Nftables, Rule, find_firewall
+from splitbrain.agent.network.host_links import RealLinks
 from splitbrain.backends.netns.network import Network
 from splitbrain.errors import UsageError
+from splitbrain.systems.external import OWN_SOCKETS
 
 PORT = 4001
 OTHER = 4002
@@ -163,3 +165,16 @@ def test_a_table_that_iptables_made_for_us_goes_unless_it_has_got_other_rules(
             subprocess.run(["iptables", "-t", "mangle", "-A", "OUTPUT", "-j", "ACCEPT"], check=True)
         undo_all(tmp_path)
         assert ("mangle" in "".join(rules()[0])) is is_used_meanwhile
+
+
+def test_a_cut_of_all_ports_spares_a_login_from_the_peers_host(network, tmp_path, monkeypatch):
+    monkeypatch.setenv("SSH_CONNECTION", f"{network.addresses['a']} 50000 {network.addresses['b']} {OTHER}")
+    with network.inside("b"):
+        links = RealLinks({host: (network.addresses[host], 1, 2) for host in "ab"}, ["b"], tmp_path, None)
+        links.prepare([OWN_SOCKETS, "cut"])
+        try:
+            links.lay("partition", [("a", "b", {"cut": True})])
+            assert connects(network, "a", "b", OTHER, OPEN_SECONDS)
+            assert not connects(network, "a", "b", PORT, 0.2)
+        finally:
+            undo_all(tmp_path)
