@@ -25,7 +25,7 @@ TRUE_START = 5 * SECOND
 """A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
 TRUE_END = SECOND
 """An outage ends in true time too, so that its end meets open operations."""
-OUTAGES = ("partition", "pause", "kill", "stop", "power-cut", "blackout")
+OUTAGES = ("partition", "pause", "kill", "stop", "power-cut", "strict-power-cut", "blackout")
 """The faults that need no true clock while they are on, as a delay of packets does."""
 LONG_OUTAGE = 120 * SECOND
 """A shorter one is there to be under load throughout, so that a replica falls behind."""
