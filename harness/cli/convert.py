@@ -40,6 +40,10 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     with writing(out), out.open("w", encoding="utf-8") as target:
         target.writelines(f"{line}\n" for line in form(history))
     click.echo(f"Wrote {len(history):,} operations to {out}.")
+    if out.suffix == ".edn" and not all(operation.applied for operation in history):
+        click.echo(
+            "A cas that compared unequal is a :fail there, so a violation that rests on one is hidden."
+        )
     tested = history.tested
     if tested is not None:
         assumed = "".join(f" --assume {each}" for each in tested.assume)
