@@ -22,7 +22,18 @@ if TYPE_CHECKING:
     from .plan import Test
 
 NOT_DETERMINISTIC = "The same case ran differently a second time."
-JOURNALED = ("verdict", "reason", "repeated", "workload", "faults", "kinds", "reached", "nodes")
+JOURNALED = (
+    "verdict",
+    "reason",
+    "causes",
+    "repeated",
+    "functions",
+    "workload",
+    "faults",
+    "kinds",
+    "reached",
+    "nodes",
+)
 """What a campaign's journal keeps of a simulated run."""
 
 

@@ -85,7 +85,8 @@ class _Job:
             return Result("undecided", reason=f"only {campaign.runs} seeds ran within --time")
         if campaign.unrepeated or 2 * len(campaign.undecided) > campaign.runs:
             return Result("undecided", reason="its runs were UNKNOWN or not deterministic")
-        return Result("survived")
+        unserved = campaign.successes.doubt()
+        return Result("undecided", reason=unserved) if unserved else Result("survived")
 
 
 def search(
@@ -144,3 +145,5 @@ def _check_unchanged(task: Task, seeds: int, jobs: int) -> None:
         raise UsageError(
             f"{task.system} {what} without any mutation. Fix that first: `splitbrain explore` shows it."
         )
+    if unserved := campaign.successes.doubt():
+        raise UsageError(f"{task.system} is UNKNOWN without any mutation. {unserved}")

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 def functions_of(resolved: Resolved, outcome: Outcome) -> dict[str, tuple[int, int]]:
     """Return how often each of the workload's functions was tried in a run, and how often it was ok."""
+    if "operations-completed" in resolved.system.skipped_gates:
+        return {}
     counts = Counter((line.get("f"), line["type"]) for line in outcome.lines)
     return {
         f: (counts[f, "invoke"], counts[f, "ok"]) for f in resolved.workload.functions if counts[f, "invoke"]

@@ -57,6 +57,13 @@ def test_a_night_without_findings_is_valid_and_its_canary_was_detected(campaign)
 
 
 @pytest.mark.slow
+def test_a_night_in_which_no_read_succeeded_is_no_pass(campaign):
+    flawed = Path(__file__).parents[1] / "simulation/flawed.py"
+    code, summary = campaign(f'runs = 5\n[[tests]]\nsystem = "{flawed}:Unreadable"\n', "--allow", str(flawed))
+    assert (code, "No read succeeded" in summary["reason"]) == (2, True)
+
+
+@pytest.mark.slow
 def test_a_campaign_is_among_the_served_pages(campaign, tmp_path):
     _, summary = campaign(f"runs = 6\nshrink = 0\n{VOLATILE}")
     site = Site(tmp_path / "store")

@@ -1,5 +1,7 @@
 """`splitbrain mutate` on a user's own file."""
 
+from pathlib import Path
+
 import pytest
 
 STORE = """\
@@ -65,6 +67,13 @@ def test_a_system_that_fails_unchanged_is_refused(mutate):
     ended = mutate(*QUICK, source=source, json_output=False)
     assert ended.code == 64
     assert "fails with seed 0 without any mutation" in ended.err
+
+
+@pytest.mark.slow
+def test_a_system_that_serves_no_read_unchanged_is_refused(splitbrain, tmp_path):
+    flawed = Path(__file__).parents[1] / "simulation/flawed.py"
+    ended = splitbrain("mutate", f"{flawed}:Unreadable", *QUICK, cwd=tmp_path, json_output=False)
+    assert (ended.code, "No read succeeded" in " ".join(ended.err.split())) == (64, True), ended.err
 
 
 def test_a_filter_that_matches_nothing_is_refused(mutate):

@@ -11,25 +11,7 @@ from splitbrain.search.verdict import verdict_of_crashes
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 
-MUTE = """
-from splitbrain.systems import Node, Role, System
-
-
-class Store(Node):
-    def serve_write(self, request, key, value):
-        if {}:
-            self.reply(request, dict(type="write_ok"))
-        else:
-            self.refuse(request, 13, "crashed")
-
-    def serve_any(self, request, operation):
-        pass
-
-
-class Mute(System):
-    name, summary, workloads = "mute", "answers no read", ("read-write",)
-    roles = dict(node=Role(Store, 1))
-"""
+FLAWED = Path(__file__).with_name("flawed.py")
 
 
 def small(*bugs):
@@ -69,13 +51,17 @@ def test_no_crash_harms_the_sane_system():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("answers_writes", "said"), [(True, "No read succeeded"), (False, "were inconclusive")]
+    ("system", "valid", "said"),
+    [
+        ("Unreadable", "unknown", "No read succeeded"),
+        ("WriteOnly", True, "No crash at any"),
+        ("Unchecked", "unknown", "were inconclusive"),
+    ],
 )
-def test_a_store_that_leaves_requests_unanswered_does_not_pass(tmp_path, answers_writes, said):
-    (tmp_path / "mute.py").write_text(MUTE.format(answers_writes))
-    search = crash_everywhere(scenario(open_space(f"{tmp_path}/mute.py:Mute", (), Limits())))
-    verdict = verdict_of_crashes(search, {})
-    assert (verdict["valid"], said in verdict["reason"]) == ("unknown", True), verdict["reason"]
+def test_crashes_pass_only_if_their_runs_could_have_shown_a_bug(system, valid, said):
+    case = scenario(open_space(f"{FLAWED}:{system}", (), Limits()))
+    verdict = verdict_of_crashes(crash_everywhere(case, ways=[False]), {})
+    assert (verdict["valid"], said in verdict["reason"]) == (valid, True), verdict["reason"]
 
 
 @pytest.mark.slow

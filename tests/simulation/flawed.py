@@ -1,0 +1,32 @@
+"""Systems that break no property, because their runs test too little."""
+
+from splitbrain.systems import Node, Promise, Role, System
+from splitbrain.systems.errors import ABORT
+
+
+class Store(Node):
+    def serve_write(self, request, key, value):
+        self.reply(request, {"type": "write_ok"})
+
+    def serve_any(self, request, operation):
+        self.refuse(request, ABORT, "aborted")
+
+
+class Unreadable(System):
+    name, summary, workloads = "unreadable", "keeps nothing, and refuses every read", ("read-write",)
+    roles = {"store": Role(Store)}
+
+
+class WriteOnly(Unreadable):
+    skipped_gates = ("operations-completed",)
+
+
+class Raising(Promise):
+    name, summary = "raising", "can't be checked"
+
+    def check(self, run):
+        raise ValueError("a mistake in the property")
+
+
+class Unchecked(WriteOnly):
+    promises = ("linearizable", f"{__file__}:Raising")
