@@ -187,8 +187,11 @@ def _conclude(
     wanting = [each for each in found if each.is_wanting]
     expected = Counter(each.finding.state for each in found if not each.is_wanting)
     told = f" Expected findings: {_counted(expected)}." if expected else ""
+    excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
+    if consequences := sorted(excused - {each.finding.kind for each in found}):
+        told += f" Their runs also had {', '.join(consequences)}, which counts as a consequence."
     if wanting:
-        failing = sum(each.runs for each in wanting)
+        failing = len({number for each in wanting for number in each.numbers})
         states = _counted(Counter(each.finding.state for each in wanting))
         found_words = "finding needs" if len(wanting) == 1 else "findings need"
         attention = f"{len(wanting)} {found_words} attention ({states})"

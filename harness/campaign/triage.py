@@ -44,6 +44,10 @@ class CampaignFinding:
     """The kept run that the finding's sentence describes, or else the quickest kept run."""
     is_first: bool
     """Whether no run before this campaign showed it."""
+    numbers: frozenset[int] = frozenset()
+    """Those of its runs. A real run may belong to several findings."""
+    kinds: frozenset[str] = frozenset()
+    """All kinds of violation in those runs."""
 
     @property
     def is_wanting(self) -> bool:
@@ -107,7 +111,15 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
     stored = [run for run in runs if run.where]
     kept = min(stored, key=lambda run: (run.reason != finding.sentence, run.seconds), default=None)
     path = campaign.store / kept.where if kept and kept.where else None
-    return CampaignFinding(finding, len(runs), of, path, finding.first.at >= campaign.record.started)
+    return CampaignFinding(
+        finding,
+        len(runs),
+        of,
+        path,
+        is_first=finding.first.at >= campaign.record.started,
+        numbers=frozenset(run.number for run in runs),
+        kinds=frozenset(kind for run in runs for kind in run.kinds),
+    )
 
 
 def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:

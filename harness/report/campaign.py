@@ -154,6 +154,8 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
     for each in summary["tests"]:
         few = ", barely searched" if each.get("too_few") else ""
         yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", "", ""
+    for each in summary["failed"]:
+        yield "could not run", f"run {each['number']}", "error", each["reason"]
     for number, doubt in enumerate(summary["doubts"], 1):
         yield "doubts", str(number), "error", doubt
 

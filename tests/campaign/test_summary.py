@@ -74,7 +74,14 @@ def test_a_new_finding_outranks_everything(conclude):
 
 
 def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
-    assert conclude(VALID, {"verdict": "failed", "reason": "died"})["exit_code"] == 70
+    summary = conclude(VALID, {"verdict": "failed", "reason": "died"})
+    assert summary["exit_code"] == 70
+    assert '<error message="died"' in render_campaign_junit(summary)
+
+
+def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
+    summary = conclude(BOTH, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
+    assert (summary["exit_code"], "Their runs also had LIVE" in summary["reason"]) == (0, True)
 
 
 def test_nothing_is_green_while_the_canary_lives(conclude):
@@ -117,7 +124,7 @@ def test_what_people_said_of_a_finding_holds_for_campaigns(conclude, needs):
     assert (found["id"], found["state"], found["in_campaign"]["runs"]) == (LOST_ID, "known", 2)
 
 
-@pytest.mark.parametrize(("known", "code"), [(1, 1), (2, 0)])
+@pytest.mark.parametrize(("known", "code"), [(0, 1), (1, 1), (2, 0)])
 def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known, code):
     run = tuple(
         {"kind": kind, "summary": kind, "evidence": {SIGNATURE: {"shape": kind, "seen": seen}}}
@@ -127,6 +134,7 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
     plan = "".join(KNOWN.format(what=f'finding = "{name}"', until="2026-11-21") for name in names)
     summary = conclude(run, plan=plan)
     assert (summary["exit_code"], len(summary["findings"])) == (code, 2)
+    assert ("1 of 1 runs failed" in summary["reason"]) == bool(code)
 
 
 def test_a_fixed_finding_that_returns_is_not_excused_by_the_plan(conclude):
