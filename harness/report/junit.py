@@ -72,13 +72,15 @@ def _suite(suite: Suite) -> ET.Element:
 
 
 def render_junit(verdicts: Sequence[Mapping[str, Any]]) -> str:
-    """Return a test case for each verdict: invalid ones failed, unknown and unreadable ones are errors."""
+    """Return a test case for each verdict: a violation or a missed bound fails, and unknown is an error."""
     return render_suites(Suite("splitbrain", [_of_verdict(each) for each in verdicts]))
 
 
 def _of_verdict(verdict: Mapping[str, Any]) -> Case:
     path = Path(str(verdict.get("file") or verdict.get("run")))
     outcome = "" if verdict["valid"] is True else "failure" if verdict["valid"] is False else "error"
+    if not outcome and not all(bound["held"] for bound in verdict.get("requirements", ())):
+        outcome = "failure"
     details = [str(each["summary"]) for each in verdict["violations"]]
     return Case(
         str(path.parent), path.name, outcome, str(verdict["reason"]), details, float(verdict["seconds"])

@@ -10,9 +10,10 @@ from splitbrain.checkers.linearizability.check import UNSET
 from ..analysis.loading import HistorySource, path_of
 from ..analysis.options import CheckOptions, Initial
 from ..analysis.pipeline import check_source
+from ..errors import MISSED, VALID
 from ..report.explanation import render_explanation
 from ..store.directory import RunDirectory, is_run
-from .failures import Inconclusive, NotConsistent, NotLinearizable
+from .failures import Inconclusive, NotConsistent, NotLinearizable, SimulationFailure
 
 if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
@@ -44,6 +45,7 @@ def assert_consistent(
 
     Raises:
         NotConsistent: the history does not have that level.
+        SimulationFailure: it is a run that missed a bound of its `--require`.
         Inconclusive: it was not decided, or nothing was tested.
         UsageError: an option is wrong, or no model fits the history.
     """
@@ -83,9 +85,11 @@ def assert_linearizable(
 
 def _required(verdict: Verdict, failure: type[NotConsistent]) -> Verdict:
     __tracebackhide__ = True
-    if verdict.valid is True:
+    if verdict.exit_code == VALID:
         return verdict
     text = render_explanation(verdict.to_json(), verdict.history, width=WIDTH, colour=False)
     if verdict.valid is False:
         raise failure(text, next(each for each in verdict.checks if each.valid is False))
+    if verdict.exit_code == MISSED:
+        raise SimulationFailure(text)
     raise Inconclusive(text)

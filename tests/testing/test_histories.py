@@ -7,10 +7,12 @@ import pytest
 
 from splitbrain.checkers.models import CasRegister
 from splitbrain.errors import UsageError
+from splitbrain.main import main
 from splitbrain.testing import (
     Inconclusive,
     NotLinearizable,
     ViolationFound,
+    assert_consistent,
     assert_linearizable,
 )
 
@@ -81,6 +83,11 @@ def test_a_class_that_nodes_can_not_find_is_said_so(deployer):
 
 @pytest.mark.cluster
 @pytest.mark.slow
-def test_a_deployment_that_misses_a_required_bound_fails(deployer):
+def test_a_run_that_misses_a_required_bound_passes_nowhere(deployer, tmp_path):
     with pytest.raises(AssertionError, match=r"p99<=0\.001ms"):
         deployer("kv", faults=[], seconds=2, require="p99<=0.001ms")
+    run = next(tmp_path.rglob("run.json")).parent
+    with pytest.raises(AssertionError):
+        assert_consistent(run)
+    main(["check", str(run), "--junit", str(tmp_path / "junit.xml")])
+    assert 'failures="0" errors="0"' not in (tmp_path / "junit.xml").read_text()
