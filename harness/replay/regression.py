@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from ..simulation.check_case import Assessment, assess
 from ..simulation.simulate import Outcome, simulate
 from ..spec.resolve import resolve
+from ..verdict import Cause, Verdict
 from .neighbours import Neighbourhood, Variation
 from .replay import Repetition, repeat, verdict_of
 from .scenario import Following, following
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
 
     from ..spec.run_spec import RunSpec
-    from ..verdict import Verdict
     from .file import Replay
 
 DEFAULT_CPU_SECONDS, MAX_RUNS = 25.0, 2_000
@@ -95,6 +95,9 @@ class Regression:
             told = f"{self.runs} runs passed with the bug {self.seeded[0]}: the file no longer triggers it."
             return replace(verdict, valid="unknown", reason=told)
         if self.result == "gone":
+            for check in self.passed_checks:
+                if check.cause == Cause.SET_UP:  # it raised, which a larger run would not mend
+                    return replace(verdict, valid="unknown", reason=check.reason, checks=self.passed_checks)
             reason = self.sentence
             if any(check.valid is not True for check in self.passed_checks):
                 reason += " These runs are too small for some checks that had no part in the failure."

@@ -66,6 +66,15 @@ def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_d
     assert ("nothing was tested" in told, "too small for some checks" in told) == (not is_decided,) * 2
 
 
+@pytest.mark.slow
+def test_a_failure_that_is_gone_is_no_pass_while_another_property_raises():
+    replayed = read_replay(HERE / "kv-ack-before-sync.json")
+    case = replace(replayed.case, promises=(f"{HERE.parent}/simulation/flawed.py:Raising",))
+    found = retest(replace(replayed, case=case), bugs=(), seconds=PATIENT)
+    assert (found.result, found.verdict.valid) == ("gone", "unknown")
+    assert "a mistake in the property" in found.verdict.reason
+
+
 def test_a_search_that_is_cut_short_is_no_pass(capsys):
     file = HERE / "kv-ack-before-sync.json"
     assert main(["replay", str(file), "--without-bug", "ack-before-sync", "--time", "0.001"]) == 2
