@@ -1,0 +1,46 @@
+"""What `make test` costs a newcomer, in turn with an earlier commit. It needs root, for `.ci/bare`.
+
+python benchmarks/cost_of_tests.py [--against 5575604]
+"""
+
+import argparse
+import os
+import subprocess
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+PHASES = {"set-up": ".venv/compiled", "tests": "test"}
+"""The targets of make, in their order."""
+
+
+def cost(revision: str) -> dict[str, tuple[float, float]]:
+    """Return the wall and processor seconds of each phase in a fresh clone, with nothing cached."""
+    script = "; ".join(["TIMEFORMAT='took %R %U %S'", *(f"time make {target}" for target in PHASES.values())])
+    uncached = {name: value for name, value in os.environ.items() if name != "SPLITBRAIN_BUILD_CACHE"}
+    with tempfile.TemporaryDirectory() as clone:
+        subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
+        subprocess.run(["git", "checkout", "--quiet", revision], cwd=clone, check=True)
+        command = [f"{clone}/.ci/bare", "bash", "-ec", script]
+        done = subprocess.run(command, env=uncached, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise SystemExit(f"{done.stdout}{done.stderr}`make test` failed at {revision}.")
+    print(f"{revision}: {done.stdout.splitlines()[-1].strip('= ')}", flush=True)
+    lines = (map(float, line.split()[1:]) for line in done.stderr.splitlines() if line.startswith("took "))
+    seconds = [(wall, user + system) for wall, user, system in lines]
+    total = sum(wall for wall, _ in seconds), sum(processor for _, processor in seconds)
+    return dict(zip(PHASES, seconds, strict=True)) | {"both": total}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--against", default="5575604")
+    against = parser.parse_args().against
+    ours, theirs = cost("HEAD"), cost(against)
+    for phase in ours:
+        for clock, now, then in zip(("wall", "processor"), ours[phase], theirs[phase], strict=True):
+            print(f"{phase}, {clock}: {now:.0f} s against {then:.0f} s, ratio {now / then:.2f}")
+
+
+if __name__ == "__main__":
+    main()
