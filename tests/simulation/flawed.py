@@ -5,11 +5,11 @@ from splitbrain.systems.errors import ABORT
 
 
 class Store(Node):
-    def serve_write(self, request, key, value):
-        self.reply(request, {"type": "write_ok"})
-
     def serve_any(self, request, operation):
-        self.refuse(request, ABORT, "aborted")
+        if operation["type"] == "write":
+            self.reply(request, {"type": "write_ok"})
+        else:
+            self.refuse(request, ABORT, "aborted")
 
 
 class Unreadable(System):
