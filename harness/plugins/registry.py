@@ -42,7 +42,7 @@ from .source_files import declaring, is_ours, is_path, line_of, load_file, packa
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
-    from importlib.metadata import EntryPoint, EntryPoints
+    from importlib.metadata import EntryPoint
 
 LENT: ContextVar[Mapping[tuple[str, str], type]] = ContextVar("LENT", default=MappingProxyType({}))
 """The currently lent classes, by kind and reference."""
@@ -142,11 +142,18 @@ class Plugin:
 
 
 @cache
-def _registered(kind: str) -> EntryPoints:
-    """Return what is registered; looking through all installed packages takes milliseconds."""
+def _installed() -> list[EntryPoint]:
+    """Return the entry points of all kinds; looking through all installed packages takes milliseconds."""
     from importlib.metadata import entry_points  # noqa: PLC0415  and so does importing this
 
-    return entry_points(group=f"splitbrain.{kind}")
+    every = entry_points()
+    ours = (group for group in every.groups if group.startswith("splitbrain."))
+    return [point for group in ours for point in every.select(group=group)]
+
+
+def _registered(kind: str) -> list[EntryPoint]:
+    group = f"splitbrain.{kind}"
+    return [point for point in _installed() if point.group == group]
 
 
 def _findable(kind: str) -> list[EntryPoint]:
