@@ -1,7 +1,10 @@
 """On what a release stored, its commands exit as they did, with the same JSON fields and violations."""
 
 import json
+import shutil
+import subprocess
 import sys
+from functools import cache
 
 import pytest
 import usage
@@ -21,10 +24,23 @@ def answers():
             yield pytest.param(release, command, then, id=f"{release} {command}", marks=marks)
 
 
+@pytest.fixture(scope="session")
+def originals(tmp_path_factory):
+    return cache(lambda release: unpacked(release, tmp_path_factory.mktemp(release)))
+
+
+@pytest.fixture
+def samples(release, originals, tmp_path):
+    """A copy that the command may change. If they were kept, all copies together would take gigabytes."""
+    copy = tmp_path / "samples"
+    subprocess.run(["cp", "-a", originals(release), copy], check=True)
+    yield copy
+    shutil.rmtree(copy)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("release", "command", "then"), list(answers()))
-def test_a_command_answers_as_it_did(release, command, then, tmp_path, conclusive):
-    samples = unpacked(release, tmp_path / "samples")
+def test_a_command_answers_as_it_did(samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
     if is_real and "adapters/" in command:
         command += " --rate 200"  # at its recorded rate, one pair of operations overlaps, or none
