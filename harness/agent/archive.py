@@ -144,10 +144,15 @@ def _imports(extra: Path) -> bytes:
     return IMPORTS.format(origin=str(extra.resolve().parent), paths=own).encode()
 
 
+def _compiled(path: Path, source: bytes) -> bytes:
+    """Return a module as a .pyc that is not compared with its source (PEP 552)."""
+    return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + _bytecode(path, source)
+
+
 @cache
-def _compiled(path: Path, _source: bytes) -> bytes:
-    """Return a module as a .pyc that is not compared with its source (PEP 552). An edit misses the cache."""
+def _bytecode(path: Path, _source: bytes) -> bytes:
+    """Return a module's marshalled code. The source is an argument so that an edit misses the cache."""
     code = SourceFileLoader(path.stem, str(path)).get_code(path.stem)
     # Marshal's output depends on reference counts, so it gets a private copy.
     copy = marshal.loads(marshal.dumps(code))  # noqa: S302  what was just written
-    return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + marshal.dumps(copy)
+    return marshal.dumps(copy)
