@@ -188,8 +188,8 @@ def _conclude(
     expected = Counter(each.finding.state for each in found if not each.is_wanting)
     told = f" Expected findings: {_counted(expected)}." if expected else ""
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
-    if consequences := sorted(excused - {each.finding.kind for each in found}):
-        told += f" Their runs also had {', '.join(consequences)}, which counts as a consequence."
+    if others := sorted(excused - {each.finding.kind for each in found}):
+        told += f" Their runs also had {', '.join(others)}, excused with them although its cause may differ."
     if wanting:
         failing = len({number for each in wanting for number in each.numbers})
         states = _counted(Counter(each.finding.state for each in wanting))

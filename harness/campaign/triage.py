@@ -37,17 +37,20 @@ class CampaignFinding:
     """A finding, and the runs of one campaign that showed it."""
 
     finding: Finding
-    runs: int
+    numbers: frozenset[int]
+    """The numbers of its runs. A real run may belong to several findings."""
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     run: Path | None
     """The kept run that the finding's sentence describes, or else the quickest kept run."""
     is_first: bool
     """Whether no run before this campaign showed it."""
-    numbers: frozenset[int] = frozenset()
-    """Those of its runs. A real run may belong to several findings."""
-    kinds: frozenset[str] = frozenset()
-    """All kinds of violation in those runs."""
+    kinds: frozenset[str]
+    """All kinds of violation in its runs."""
+
+    @property
+    def runs(self) -> int:
+        return len(self.numbers)
 
     @property
     def is_wanting(self) -> bool:
@@ -113,11 +116,10 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
     path = campaign.store / kept.where if kept and kept.where else None
     return CampaignFinding(
         finding,
-        len(runs),
+        frozenset(run.number for run in runs),
         of,
         path,
         is_first=finding.first.at >= campaign.record.started,
-        numbers=frozenset(run.number for run in runs),
         kinds=frozenset(kind for run in runs for kind in run.kinds),
     )
 
