@@ -40,7 +40,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     with writing(out), out.open("w", encoding="utf-8") as target:
         target.writelines(f"{line}\n" for line in form(history))
     click.echo(f"Wrote {len(history):,} operations to {out}.")
-    if out.suffix == ".edn" and not all(operation.applied for operation in history):
+    if out.suffix == ".edn" and history.unapplied:
         click.echo(
             "A cas that compared unequal is a :fail there, so a violation that rests on one is hidden."
         )

@@ -1,6 +1,6 @@
 """Counts how often each kind of operation was tried in a search, and how often it succeeded.
 
-A store that refuses every read breaks no property, so a search of it must not pass. One simulated run is too
+A store that refuses every read breaks no property, yet must not pass a search. One simulated run is too
 short and too rough to show that. All runs together get the sanity check `operations-completed` of a real one.
 """
 
