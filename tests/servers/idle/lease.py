@@ -59,7 +59,7 @@ def grant(address, locked_for, style):
     threading.Thread(target=socketserver.ThreadingTCPServer((address, PORT), Handler).serve_forever).start()
     while not renewed or time.monotonic() < renewed[-1] + 5:
         time.sleep(1)
-        sys.stderr.write(f"{len(renewed)}\n")
+        sys.stderr.write(f"renewals: {len(renewed)}\n")
     sys.stderr.write("the lease has lapsed\n")
     os._exit(1)
 

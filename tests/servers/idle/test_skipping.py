@@ -79,7 +79,9 @@ def test_a_lease_that_is_renewed_never_lapses_while_time_is_skipped(tmp_path, la
     verdict = run(tmp_path, "Lease", "pause", "bystander", seconds, skip_idle="1h", settings=settings)
     assert [check.valid for check in verdict.checks] == [True, True], verdict.reason
     assert skipped_seconds(verdict.run) > 0
-    renewals = int(Path(verdict.run, "nodes/granter/node.log").read_text().split()[-1])
+    # The count need not end the log: the granter may see the holder being stopped.
+    log = Path(verdict.run, "nodes/granter/node.log").read_text()
+    renewals = int(re.findall(r"renewals: (\d+)", log)[-1])
     assert 0.75 * seconds < renewals < 1.25 * seconds
 
 
