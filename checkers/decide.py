@@ -69,6 +69,8 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     """
     model = to_decide(model)
     budget = budget or Budget(timeout, max_memory_mb, clock)
+    if isinstance(model, WorkloadModel):
+        model.refuse_unused_rules()
     if isinstance(model, ClosedPredicate):
         has_start = options.get("initials") or (initial is not UNSET and initial)
         is_usual = not (assume or has_start) and nil_reads == "exact" and method == "auto"

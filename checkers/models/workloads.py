@@ -45,6 +45,17 @@ class WorkloadModel(Model):
             " needs the whole history: use `splitbrain check` without --initial and --follow."
         )
 
+    def refuse_unused_rules(self) -> None:
+        """Raise ModelMismatch if a subclass has rules that its check would never apply."""
+        if self.checked_by and not self.checked_by.startswith(_CHECKERS):
+            return  # its own check may call them
+        for rule in ("step", "next_states"):
+            if getattr(type(self), rule) is not getattr(WorkloadModel, rule):
+                raise ModelMismatch(
+                    f"{type(self).__name__} overrides `{rule}`, which the check of its base never calls:"
+                    " derive it from Model or from a model that is checked for linearizability."
+                )
+
     def complaint(self, call: Call) -> str | None:
         return super().complaint(call) or unapplied_complaint(call)
 

@@ -8,6 +8,7 @@ from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.online import Stream
 from splitbrain.checkers.models import ILLEGAL, ModelMismatch
+from splitbrain.checkers.models.workloads import UniqueIds
 from splitbrain.histories import build_history
 
 TRANSFER = {"from": "a", "to": "b", "amount": 1}
@@ -142,3 +143,11 @@ def test_a_subclass_keeps_the_fast_algorithm_if_it_changes_no_rule_or_names_it()
     one = history(did("enqueue", 1), found("dequeue", 1))
     assert [check_history(one, model).method for model in (Worded, Vouched)] == ["queues"] * 2
     assert check_history(one, OneSlot).method != "queues"
+
+
+@pytest.mark.parametrize("rule", ["step", "next_states"])
+def test_a_rule_that_a_weaker_model_would_ignore_is_refused(rule):
+    ids = history(found("generate", 1), found("generate", 2))
+    assert check_history(ids, type("Renamed", (UniqueIds,), {"name": "renamed"})).valid is True
+    with pytest.raises(ModelMismatch, match=f"Stricter overrides `{rule}`"):
+        check_history(ids, type("Stricter", (UniqueIds,), {rule: lambda *_: ILLEGAL}))
