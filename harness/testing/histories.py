@@ -64,7 +64,8 @@ def assert_linearizable(
 ) -> CheckResult:
     """Fail unless a history is linearizable. The arguments are those of `assert_consistent`.
 
-    `initial` is the initial state of each object, by default that of the model.
+    `initial` is the initial state of each object, by default that of the model. Of a run, only the history
+    is checked: `assert_consistent` also asks for its other properties and its sanity checks.
 
     Returns:
         The result of the check, with its certificate.
