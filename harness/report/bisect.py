@@ -47,6 +47,8 @@ def render_bisection(answer: Answer, top: Path, replay: Path, *, width: int = DE
     if answer.commit is not None:
         lines += ["", "To confirm it (the first command fails, the second passes):"]
         lines += [f"  {command}" for command in commands(answer, replay)]
+    elif {each.commit for each in answer.tested if each.reason} & dict(answer.suspects).keys():
+        lines += ["", "next:   read the suspects' changes, since not all of them can be run"]
     elif first != answer.good:
         lines += ["", "next:   add a longer --time to narrow it down"]
     return "\n".join(lines)

@@ -20,7 +20,10 @@ CUT = PlannedFault("cut-1", "power-cut", 0.1, when=Trigger("answer write", {}, "
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory):
     """Four commits, of which number 2 brought the bug, and a replay file that shows it."""
-    planted = plant(tmp_path_factory.mktemp("repositories") / "shop", commits=4, bug=2)
+    return with_replay(plant(tmp_path_factory.mktemp("repositories") / "shop", commits=4, bug=2))
+
+
+def with_replay(planted):
     case = RunSpec(
         system=str(planted.path / REFERENCE),
         members=(Place("n1", "store"),),
@@ -54,6 +57,15 @@ def test_the_commit_is_named_with_two_commands_that_show_the_difference(splitbra
     # Another run than the replay may be the first to fail; it is kept then, and the commands name it.
     named = Path(ended.verdict["commands"][0].split()[2]).name
     assert {*git(shop.path, "status", "--short").splitlines()} == {"?? lost-write.json", f"?? {named}"}
+
+
+@pytest.mark.slow
+def test_a_revision_whose_crash_hides_the_failure_stays_a_suspect(splitbrain, tmp_path):
+    shop = with_replay(plant(tmp_path / "shop", commits=3, bug=1, crashing=[1]))
+    ended = bisect(splitbrain, shop, "lost-write.json", "--good", shop.commits[0])
+    assert (ended.code, ended.verdict["commit"]) == (2, None)
+    assert {each["commit"] for each in ended.verdict["suspects"][:2]} == {*shop.commits[1:]}
+    assert [each["commit"] for each in ended.verdict["tested"] if each["reason"]] == [shop.commits[1]]
 
 
 @pytest.mark.slow

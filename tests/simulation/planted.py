@@ -71,8 +71,11 @@ def git(path, *words):
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
 
 
-def plant(path, *, commits, bug, every=1, seed=0):
-    """Make a repository of so many commits. From place `bug` on, one write in `every` is answered early."""
+def plant(path, *, commits, bug, every=1, seed=0, crashing=()):
+    """Make a repository of so many commits. From place `bug` on, one write in `every` is answered early.
+
+    In the commits at the places `crashing`, the store divides by zero at its first write.
+    """
     these = Random(seed)
     package = path / "shop"
     package.mkdir(parents=True)
@@ -86,7 +89,7 @@ def plant(path, *, commits, bug, every=1, seed=0):
             mark = these.randint(2, 9)
         early = EARLY.format(every=every) if number >= bug else ""
         (package / "store.py").write_text(STORE.format(early=early))
-        (package / "settings.py").write_text(f"MARK = {mark}\n")
+        (package / "settings.py").write_text(f"MARK = {0 if number in crashing else mark}\n")
         (path / "NEWS").write_text(f"change {number}\n")
         git(path, "add", "--all")
         git(path, "commit", "--quiet", "--message", f"change {number}")

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import HarnessError, UsageError
 from ...support.workers import cores, results
-from .trials import Recording, RevisionRuns, is_drawn
+from .trials import Recording, RevisionRuns, Shown, is_drawn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,6 +42,8 @@ MAX_KNOWN_FAILURES = 6
 """Maximum number of runs that failed elsewhere and are tried first."""
 MAX_REFUSED_RUNS = 3
 """Number of runs that could not be carried out, after which a revision counts as broken."""
+MAX_RUNS_WITHOUT_EVIDENCE = 50
+"""So it does after this many runs in a row that neither passed nor showed the failure."""
 
 
 class Tested(NamedTuple):
@@ -231,20 +233,24 @@ class Bisection:
         unseen = [number for number in dict.fromkeys([0, *reversed(self._known)]) if number not in seen]
         known = unseen[:MAX_KNOWN_FAILURES]
         waiting, failed, passed = {*known}, 0, 0
-        refusals: list[str] = []
+        without_evidence = 0
         numbers = chain(known, islice(self._near, NEARBY_RUNS), self._drawn)
         try:
             with closing(results(self.trials, numbers, self._jobs)) as shown:
                 for number, result in shown:
                     waiting.discard(number)
-                    if result.reason:
-                        refusals.append(result.reason)
-                        if len(refusals) == MAX_REFUSED_RUNS and not seen:
-                            self._broken[place] = refusals[0]
+                    fails = not self.wanted.isdisjoint((result.finding, *result.kinds))
+                    if not result.reason:
+                        seen[number] = fails
+                    # Another failure may hide this one. In the bad revision, that only lowers the rate.
+                    may_hide = result.objection and not (fails or learning)
+                    if result.reason or may_hide:
+                        without_evidence += 1
+                        if self._gives_up(place, without_evidence, result):
                             return
                         continue
-                    fails = seen[number] = not self.wanted.isdisjoint((result.finding, *result.kinds))
                     by_chance = number not in known and is_drawn(number)
+                    without_evidence = 0
                     self.suspects.saw(place, fails=fails, by_chance=by_chance)
                     failed, passed = failed + (by_chance and fails), passed + (by_chance and not fails)
                     if fails and number not in known:
@@ -254,6 +260,13 @@ class Bisection:
                         return
         except HarnessError as error:
             self._broken[place] = str(error)
+
+    def _gives_up(self, place: int, runs: int, last: Shown) -> bool:
+        """Return whether to leave a revision whose last `runs` gave no evidence; note if it is broken."""
+        if runs < (MAX_RUNS_WITHOUT_EVIDENCE if self._seen[place] else MAX_REFUSED_RUNS):
+            return self._over()
+        self._broken[place] = last.reason or last.objection
+        return True
 
     def _recorded(self, place: int, number: int) -> Replay:
         """Return a run of a revision as a replay."""

@@ -43,6 +43,8 @@ class Shown(NamedTuple):
     finding: str = ""
     kinds: tuple[str, ...] = ()
     reason: str = ""
+    objection: str = ""
+    """Why a run that was carried out did not pass: a violation, or what left it undecided."""
 
 
 @dataclass(frozen=True)
@@ -77,7 +79,8 @@ class RevisionRuns:
             except HarnessError as error:
                 return Shown(reason=str(error))
             assessment = assess(needed, outcome)
-            return Shown(assessment.finding(resolved.system.name), assessment.kinds)
+            objection = next((check.reason for check in assessment.checks if check.valid is not True), "")
+            return Shown(assessment.finding(resolved.system.name), assessment.kinds, objection=objection)
 
         return shows
 
