@@ -24,6 +24,8 @@ JEFFREYS_PRIOR = 0.5
 """Jeffreys' prior of a rate."""
 OLDER_PASS_WEIGHT = 0.5
 """Weight of a passing run outside the bad revision, since the failure may be rarer in older code."""
+MIN_INFORMATION = 0.001
+"""Runs that tell less, in nats, can only clear commits that are already too unlikely to be reported."""
 
 
 class Commit(NamedTuple):
@@ -102,7 +104,7 @@ class Suspects:
         for place in without:
             gain[place] = 0.0
         best = gain.index(max(gain))
-        return best if gain[best] > 1e-9 else None
+        return best if gain[best] > MIN_INFORMATION else None
 
 
 def _places(bits: int) -> Iterator[int]:
