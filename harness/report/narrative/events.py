@@ -7,6 +7,7 @@ to its heal. Times are nanoseconds. `order` is the index in the trace, which bre
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -219,7 +220,7 @@ def _operations(
 ) -> list[Operation]:
     requests: dict[str, list[Message]] = {}
     answers: dict[tuple[str, str], list[Message]] = {}
-    for message in messages:
+    for message in sorted(messages, key=_sent):
         requests.setdefault(message.source, []).append(message)
         answers.setdefault((message.destination, message.source), []).append(message)
     operations = []
@@ -251,8 +252,18 @@ def _operations(
     return operations[::-1]
 
 
+def _sent(message: Message) -> int:
+    return message.sent
+
+
+def _sent_between(messages: Sequence[Message], first: int, last: int | None) -> Sequence[Message]:
+    """Return the messages from one time to another, both included. They must be sorted by `_sent`."""
+    stop = None if last is None else bisect_right(messages, last, key=_sent)
+    return messages[bisect_left(messages, first, key=_sent) : stop]
+
+
 def _attempts(
-    requests: Iterable[Message],
+    requests: Sequence[Message],
     answers: Mapping[tuple[str, str], Sequence[Message]],
     begin: int,
     end: int | None,
@@ -263,17 +274,15 @@ def _attempts(
     """
     attempts = []
     taken: set[int] = set()
-    for request in requests:
-        if request.sent < begin or (end is not None and request.sent >= max(end, begin + 1)):
-            continue
+    for request in _sent_between(requests, begin, None if end is None else max(end - 1, begin)):
         identity = request.body.get("msg_id")
+        from_its_node = answers.get((request.source, request.destination), ())
         answer = next(
             (
                 each
-                for each in answers.get((request.source, request.destination), ())
+                for each in _sent_between(from_its_node, request.sent, end)
                 if not request.lost
                 and each.number not in taken
-                and each.sent >= request.sent
                 and each.body.get("in_reply_to") == identity
                 and each.arrivals
                 and (end is None or each.arrivals[0] <= end)
