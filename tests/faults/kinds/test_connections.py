@@ -1,7 +1,6 @@
 """Lost replies and resets: what is struck, which strike is named, and what they find."""
 
 import random
-from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
@@ -16,7 +15,7 @@ from splitbrain.faults.targets import Cluster, ClusterView
 from splitbrain.judging.remarks.lost_replies import aimed_strikes, suspect_strikes
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.raft import RaftSystem
-from splitbrain.testing import Inconclusive, ViolationFound, deploy, simulate
+from splitbrain.testing import ViolationFound, deploy, simulate
 
 CLUSTER = Cluster(RaftSystem.members())
 LINK = ("n1", "n2")
@@ -91,12 +90,7 @@ def test_lost_replies_show_a_simulated_store_that_applies_a_retry_twice():
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_they_do_so_on_processes_too(tmp_path):
-    options = {"workload": "kv", "faults": ["lost-reply"], "seconds": 6, "directory": tmp_path}
-
-    def three_tries():  # a put may hide each doubled append before anybody reads
-        for seed in range(3):
-            with suppress(Inconclusive):
-                deploy("raft", bugs=["no-dedupe"], seed=seed, **options)
-
+    # Nothing overwrites a list, so no doubled append is hidden before somebody reads.
+    options = {"workload": "list-append", "faults": ["lost-reply"], "seconds": 6, "directory": tmp_path}
     with pytest.raises(ViolationFound, match="Connections were struck"):
-        three_tries()
+        deploy("raft", bugs=["no-dedupe"], **options)
