@@ -22,12 +22,14 @@ from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.testing import ViolationFound, simulate
 
+SAME_EXAMPLE = ("01f1afb", "8cbafac", "5575604")
+"""These have the pytest example of the release before them, which takes a minute."""
+
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
-    "release",  # these two have the example of the release before them, which takes a minute
-    [pytest.param(name, marks=[pytest.mark.nightly] * (name in ("01f1afb", "8cbafac"))) for name in RELEASES],
+    "release", [pytest.param(name, marks=[pytest.mark.nightly] * (name in SAME_EXAMPLE)) for name in RELEASES]
 )
 def test_the_pytest_example_of_a_release_passes(release, tmp_path):
     examples = unpacked(release, tmp_path) / "examples"
