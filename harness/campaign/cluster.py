@@ -116,7 +116,7 @@ class Cluster:
         """Disconnect, abandoning any runs in progress."""
         client, self._client = self._client, None
         if client is not None:
-            with suppress(OSError):
+            with suppress(Exception):  # a client that is closed while it reconnects raises all sorts
                 client.close(timeout=POLL_SECONDS)
 
     def _ask(self, seconds: float) -> list[str] | None:

@@ -9,7 +9,7 @@ import sys
 from collections import Counter
 
 import pytest
-from distributed import LocalCluster
+from distributed import Client, LocalCluster
 
 from splitbrain.campaign.execute import conduct, open_campaign
 from splitbrain.campaign.journal import read_runs
@@ -58,6 +58,23 @@ def test_a_worker_with_other_code_is_refused(cluster, tmp_path, monkeypatch):
     monkeypatch.setattr("splitbrain.campaign.cluster.code_of", lambda _tests: "another")
     with pytest.raises(UsageError, match="another version of splitbrain"):
         conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lambda *_: None)
+
+
+@pytest.mark.slow
+def test_an_error_of_dask_while_disconnecting_costs_no_campaign(cluster, tmp_path, monkeypatch):
+    close = Client.close
+
+    def close_as_a_reconnection_times_out(client, **options):
+        monkeypatch.undo()
+        close(client, **options)
+        raise RuntimeError("Cannot change state of expiring Timeout")
+
+    monkeypatch.setattr(Client, "close", close_as_a_reconnection_times_out)
+    (tmp_path / "night.toml").write_text('runs = 2\nseed = 0\n[[tests]]\nsystem = "kv"\n')
+    campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)
+    conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lambda *_: None)
+    assert Client.close is close
+    assert summarise(campaign, NOW.date())["runs"] == 2
 
 
 def test_a_cluster_that_is_not_there_is_a_mistake(tmp_path, monkeypatch, capfd):
