@@ -44,6 +44,8 @@ def test_a_command_answers_as_it_did(samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
     if is_real and "adapters/" in command:
         command += " --rate 200"  # at its recorded rate, one pair of operations overlaps, or none
+    if command.startswith("maelstrom test"):
+        command += " --seed 1"  # it has about ten operations, and some seeds draw only reads
     done = conclusive(
         lambda: usage.carry_out(SPLITBRAIN, command, samples),
         lambda done: json.loads(done.stdout) if is_real else {},
