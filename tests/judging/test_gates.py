@@ -286,6 +286,25 @@ def test_a_short_window_needs_some_operation_and_many_short_ones_every_kind():
     assert "attempted-during-faults" in failed(history=nothing, records=short[:1])
 
 
+def without_cas(start, end):
+    """Return 48 seconds of operations, in which reads take the turns of cas for a while."""
+    turns = enumerate(Registers.functions * 160)
+    return operations(
+        48.0, kinds=["read" if f == "cas" and start <= at / 10 <= end else f for at, f in turns]
+    )
+
+
+@pytest.mark.parametrize(
+    ("ended", "other", "missing"),
+    [(4.0, "kill", None), (4.0, "pause", {"kill": ["cas"]}), (10.0, "kill", {"a": ["cas"]})],
+    ids=["another kill met it", "no kill met it", "too many operations for chance"],
+)
+def test_one_of_several_outages_may_miss_a_kind_by_chance(ended, other, missing):
+    history = without_cas(1.5, ended + 0.5)
+    found = gates(history, [record("a", 2.0, ended), record("b", 12.0, 14.0, fault=other)])
+    assert found["attempted-during-faults"].observed.get("missing") == missing
+
+
 def test_a_kind_is_excused_only_where_it_may_be_missing_by_chance():
     attempt = Attempt(node="n1", f="any", invoked=0, ended=1, status="ok")
     kinds = {"read": Track([attempt] * 95), "delete": Track([attempt] * 5)}
@@ -296,6 +315,32 @@ def test_a_kind_is_excused_only_where_it_may_be_missing_by_chance():
 
 
 # Served
+
+
+def cas_ends_as(outcome, start, end):
+    return operations(48.0, outcome=lambda f, at: outcome if f == "cas" and start <= at <= end else "ok")
+
+
+def test_a_kind_that_one_fault_never_saw_tried_is_excused_if_it_was_served_under_another_of_its_kind():
+    def missing(history, ended=4.5, other="kill"):
+        found = gates(history, [record("a", 2.0, ended), record("b", 14.0, 18.0, fault=other)])
+        return found["served-during-faults"].observed.get("missing")
+
+    assert missing(without_cas(1.5, 5)) is None
+    assert missing(without_cas(1.5, 5), other="pause") == {"a": ["cas"]}
+    assert missing(without_cas(1.5, 11), ended=10.0) == {"a": ["cas"]}
+    assert missing(cas_ends_as("fail", 1.5, 5)) == {"a": ["cas"]}
+    assert missing(cas_ends_as(None, 1.5, 5)) == {"a": ["cas"]}
+
+
+def test_a_kind_that_was_not_tried_after_a_fault_is_excused_if_it_was_served_later():
+    def missing(history, *records):
+        return gates(history, records)["served-after-faults"].observed.get("missing")
+
+    two = record("a", 2.0, 4.0), record("b", 7.0, 8.0)
+    assert missing(without_cas(4, 7), *two) is None
+    assert missing(cas_ends_as("fail", 4, 7), *two) == {"a": ["cas"]}
+    assert missing(without_cas(45, 48), record("a", 43.0, 45.0)) == {"a": ["cas"]}
 
 
 def test_a_system_that_does_not_serve_under_a_fault_it_claims_to_bear_fails():

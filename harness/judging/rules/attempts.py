@@ -161,12 +161,16 @@ class Attempts:
         )
 
 
-def unseen(functions: Mapping[str, Track], counts: Mapping[str, int]) -> list[str]:
+def unseen(
+    functions: Mapping[str, Track], counts: Mapping[str, int], level: float = SIGNIFICANCE_LEVEL
+) -> list[str]:
     """Return `missing_beyond_chance` for the attempts of one run."""
-    return missing_beyond_chance({f: len(track) for f, track in functions.items()}, counts)
+    return missing_beyond_chance({f: len(track) for f, track in functions.items()}, counts, level)
 
 
-def missing_beyond_chance(tried: Mapping[str, int], counts: Mapping[str, int]) -> list[str]:
+def missing_beyond_chance(
+    tried: Mapping[str, int], counts: Mapping[str, int], level: float = SIGNIFICANCE_LEVEL
+) -> list[str]:
     """Return the functions of which `counts` has none, unless so few were counted that it may be chance.
 
     A function that makes a share p of the run is missing from n operations by chance with probability
@@ -177,7 +181,7 @@ def missing_beyond_chance(tried: Mapping[str, int], counts: Mapping[str, int]) -
     def may_be_chance(tries: int) -> bool:
         if not counted or not tries:
             return False
-        return (1 - tries / total) ** counted >= SIGNIFICANCE_LEVEL
+        return (1 - tries / total) ** counted >= level
 
     return [f for f, tries in tried.items() if not counts[f] and not may_be_chance(tries)]
 

@@ -13,11 +13,13 @@ from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
 from .service import has_lasted
-from .thresholds import IN_FLIGHT
+from .thresholds import IN_FLIGHT, LEVEL_OF_ONE_AMONG_MANY
 from .timeline import Stretch, absences, stretches
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
 
 
 class Availability:
@@ -46,12 +48,12 @@ class Availability:
         for fault in self._facts.faults:
             if fault.began is None or fault.ended is None:
                 continue
-            during = [each for each in self._stretches if fault.id in each.active and each.end <= fault.ended]
+            during = self._during(fault)
             lasted += 1
             claimed += any(stretch.claimed for stretch in during)
             for stretch in filter(self._is_testable, during):
                 asked += 1
-                if unserved := self._unserved(stretch) or self._given_up(stretch):
+                if unserved := self._unserved(stretch, self._under(fault.fault)) or self._given_up(stretch):
                     missing[fault.id] = unserved
         return gate_with("served-during-faults", {"asked": asked, "claimed": claimed, "of": lasted}, missing)
 
@@ -65,7 +67,7 @@ class Availability:
             if not later:
                 continue
             asked += 1
-            unserved = self._unserved(later[0])
+            unserved = self._unserved(later[0], later[1:])
             in_time = Span(later[0].start, later[0].start + self._time_to_recover)
             if not any(track.succeeded_during(*in_time) for track in self._functions.values()):
                 unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
@@ -108,11 +110,40 @@ class Availability:
             for attempts in serving if serving and self._facts.nodes else by_node:
                 yield from attempts
 
-    def _unserved(self, stretch: Stretch) -> list[str]:
-        counts = {
-            f: track.succeeded_during(stretch.start, stretch.end) for f, track in self._functions.items()
-        }
-        return unseen(self._functions, counts)
+    def _under(self, kind: str) -> Iterator[Stretch]:
+        """Yield the testable stretches in which a fault of this kind was on."""
+        for fault in self._facts.faults:
+            if fault.fault == kind:
+                yield from filter(self._is_testable, self._during(fault))
+
+    def _during(self, fault: FaultRecord) -> list[Stretch]:
+        if fault.ended is None:
+            return []
+        return [each for each in self._stretches if fault.id in each.active and each.end <= fault.ended]
+
+    def _unserved(self, stretch: Stretch, alike: Iterable[Stretch]) -> list[str]:
+        """Return the functions that were not ok in a stretch.
+
+        One that happened not to be tried there is excused if it was ok in one of the stretches `alike`.
+        """
+        counts = self._successes(stretch)
+        unserved = unseen(self._functions, counts)
+        beyond_chance = unseen(self._functions, counts, LEVEL_OF_ONE_AMONG_MANY)
+        untried = {f for f in unserved if f not in beyond_chance and not self._was_tried(f, stretch)}
+        if not untried:
+            return unserved
+        ok_elsewhere = {f for other in alike for f, count in self._successes(other).items() if count}
+        return [f for f in unserved if f not in untried & ok_elsewhere]
+
+    def _successes(self, stretch: Stretch) -> dict[str, int]:
+        return {f: track.succeeded_during(stretch.start, stretch.end) for f, track in self._functions.items()}
+
+    def _was_tried(self, f: str, stretch: Stretch) -> bool:
+        """Return whether some attempt ended within a stretch, or had the time to."""
+        return any(
+            min(attempt.ended, attempt.invoked + IN_FLIGHT) <= stretch.end
+            for attempt in self._functions[f].invoked_during(stretch.start, stretch.end)
+        )
 
     def _given_up(self, stretch: Stretch) -> list[str]:
         """Return the functions that were served only at first, as until a dead leader's lease ends."""

@@ -7,7 +7,8 @@ invalid. `verdict.GATES` says what each one asks, and `availability.py` has thos
 "During a fault" needs a definition for faults as short as a message, and for outages in which every client
 waits. Each fault must overlap some operation, and one of at least a second must overlap every kind. So must
 all faults of one kind together, if they total a second. A kind is excused only if so few operations were
-counted that it may be missing by chance, and never if none was counted.
+counted that it may be missing by chance, and never if none was counted. A run has many faults, so a single
+one is allowed more bad luck than all of its kind together.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
 from .commands import untested_commands, why_no_command_counts
 from .hits import misses
-from .thresholds import LONG_FAULT
+from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -172,7 +173,7 @@ def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Track]) -> Ga
     for (name, fault), (start, end) in asked.items():
         windows[fault].append((start, end))
         counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
-        absent = unseen(kinds, counts)
+        absent = unseen(kinds, counts, LEVEL_OF_ONE_AMONG_MANY)
         if not any(counts.values()):
             missing[name] = ["any operation"]
         elif absent and end - start >= LONG_FAULT:
