@@ -65,9 +65,10 @@ def test_an_error_of_dask_while_disconnecting_costs_no_campaign(cluster, tmp_pat
     close = Client.close
 
     def close_as_a_reconnection_times_out(client, **options):
-        monkeypatch.undo()
         close(client, **options)
-        raise RuntimeError("Cannot change state of expiring Timeout")
+        if "timeout" in options:  # not the finalizer of an earlier test's client
+            monkeypatch.undo()
+            raise RuntimeError("Cannot change state of expiring Timeout")
 
     monkeypatch.setattr(Client, "close", close_as_a_reconnection_times_out)
     (tmp_path / "night.toml").write_text('runs = 2\nseed = 0\n[[tests]]\nsystem = "kv"\n')
