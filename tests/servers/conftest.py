@@ -40,7 +40,7 @@ class Driven:
 
     def do(self, action):
         done = self.attempt(action)
-        assert done.error is None, done.error
+        assert done.error is None, f"{done.error} Other events: {self.events}"
         return done.outcome
 
     def call(self, node, f, key=None, value=None):
