@@ -74,7 +74,11 @@ def fuse(namespaces):
 
 @pytest.fixture(scope="session")
 def toys(tmp_path_factory):
-    """Return a context manager that opens a cluster of a class in `toy.py`, or of a reference."""
+    """Return a context manager that opens a cluster of a class in `toy.py`, or of a reference.
+
+    Its agents exit if nobody polls it for ten seconds, and workers run a file's tests in any order. So a file
+    can share a cluster only if all of its tests drive that one.
+    """
 
     @contextmanager
     def opened(name, needs=(), **options):

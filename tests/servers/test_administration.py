@@ -33,7 +33,7 @@ ok = "OK"
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def kept(toys):
     with toys("Kept", on="local") as cluster:
         yield cluster
@@ -85,7 +85,6 @@ def test_a_removed_node_comes_back_empty_and_its_clients_follow_it(kept):
     assert kept.call("n1", "read", "k").value is None
     kept.call("n1", "ask", "crash")
     kept.once(NodeExited, node="n1")  # an empty folder is no damage, which would excuse this
-    kept.do(Restart("n1"))  # other tests share the cluster
 
 
 @pytest.mark.cluster

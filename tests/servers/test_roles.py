@@ -74,9 +74,9 @@ def adapter(folder, body):
     return reference
 
 
-@pytest.fixture(scope="module")
-def app(toys, namespaces, tmp_path_factory):
-    with toys(adapter(tmp_path_factory.mktemp("app"), APP)) as driven:
+@pytest.fixture
+def app(toys, namespaces, tmp_path):
+    with toys(adapter(tmp_path, APP)) as driven:
         yield driven
 
 
