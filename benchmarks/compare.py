@@ -12,7 +12,7 @@ program, and `--release` an earlier `splitbrain`. Each figure is the least of th
 compiled beforehand, as pip does. Exit code 1 if a verdict of ours is not the expected one.
 
 `--models` checks every registered model instead: 10 clients, with no and with 2 % timeouts, from a correct
-and a broken store, at a tenth of the size and at the whole (`made_up_stores.py`). There, `--porcupine` takes
+and a broken store, at a tenth of the size and at the whole (`made_up_stores/`). There, `--porcupine` takes
 `MODEL FILE`, and exits with 64 for a model that it lacks.
 
 `--hard` checks what is hardest for the searches instead: broken stores, many clients, long keys with appends,

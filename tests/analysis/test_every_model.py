@@ -1,7 +1,6 @@
 """Every registered model decides an ordinary history, and looks at each answer of it."""
 
 import re
-import runpy
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,10 @@ from splitbrain.checkers.linearizability.search.near_dead_end import refute
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.histories.builder import build_history
 
-history_of = runpy.run_path(str(Path(__file__).parents[2] / "benchmarks/made_up_stores.py"))["history_of"]
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(Path(__file__).parents[2] / "benchmarks")
+    from made_up_stores import history_of
+
 MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
 
 

@@ -15,7 +15,10 @@ from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
 
 BENCHMARKS = Path(__file__).parents[4] / "benchmarks"
-history_of = runpy.run_path(str(BENCHMARKS / "made_up_stores.py"))["history_of"]
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(BENCHMARKS)
+    from made_up_stores import history_of
+
 Texts = runpy.run_path(str(BENCHMARKS / "own_model.py"))["Texts"]
 MODELS = {model.name: model for model in BUILT_IN}
 
