@@ -163,7 +163,8 @@ def _reason_to_retry(verdict, stall):
         return ""
     if failed <= TIMING_CHECKS and stall >= STALL_SECONDS:
         return f"the machine stalled for {stall:.1f} s, and {', '.join(sorted(failed))} failed"
-    return "the seeded bug did not show" if failed == {"seeded-bug-found"} else ""
+    # A bug's plan aims at it many times. On a slow machine, the run ends before the last triggers' turn.
+    return "the seeded bug did not show" if failed - {"triggers-fired"} == {"seeded-bug-found"} else ""
 
 
 def pytest_addoption(parser):

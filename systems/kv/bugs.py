@@ -45,6 +45,9 @@ class TornTailAsData(KvNode):
     The repair imitates a lenient parser: it keeps the readable members, ends a number or string where the
     text ends, and reads a missing member as null. So an acknowledged value is overwritten by one that no
     client wrote.
+
+    Only a read shows that. Each cut of its plan therefore lets some writes pass first: where restarts are
+    slow, the next cut is due as soon as the node is up.
     """
 
     def surviving(self, started: Started) -> Sequence[Json]:
