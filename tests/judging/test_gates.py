@@ -7,6 +7,7 @@ from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
 from splitbrain.judging.rules.facts import Facts
+from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
@@ -341,6 +342,49 @@ def test_a_kind_that_was_not_tried_after_a_fault_is_excused_if_it_was_served_lat
     assert missing(without_cas(4, 7), *two) is None
     assert missing(cas_ends_as("fail", 4, 7), *two) == {"a": ["cas"]}
     assert missing(without_cas(45, 48), record("a", 43.0, 45.0)) == {"a": ["cas"]}
+
+
+@pytest.mark.parametrize(
+    ("history", "records", "said"),
+    [
+        (
+            lambda: without_cas(1.5, 5),
+            [record("a", 2.0, 4.5), record("b", 14.0, 18.0)],
+            "no cas was tried during a; no cas succeeded during a",
+        ),
+        (
+            lambda: without_cas(4, 7),
+            [record("a", 2.0, 4.0), record("b", 7.0, 8.0)],
+            "no cas succeeded right after a",
+        ),
+        (
+            lambda: operations(kinds=["cas", *["read", "write"] * 80]),
+            [record("a", 2.0, 2.6), record("b", 3.0, 3.6)],
+            (
+                "no cas was tried during any kill; no cas succeeded right after a; "
+                "no cas succeeded right after b"
+            ),
+        ),
+        (
+            lambda: operations(kinds=["cas", *["read", "write"] * 80], outcome=silent_between(0, 1, ["cas"])),
+            [record()],
+            (
+                "no cas succeeded in the whole run; no cas was tried during k; no cas succeeded during k; "
+                "and 1 more, which the report lists with the sanity checks"
+            ),
+        ),
+    ],
+    ids=["during a fault", "after one", "many short ones", "everywhere"],
+)
+def test_each_kind_that_is_excused_is_accounted_for(history, records, said):
+    found = list(gates(history(), records).values())
+    assert all(gate.held for gate in found)
+    assert remarks_on_gaps(found) == [f"Put down to chance, since there were few operations: {said}."]
+
+
+def test_a_kind_that_was_served_or_that_fails_a_check_is_not_put_down_to_chance():
+    assert remarks_on_gaps(list(gates().values())) == []
+    assert remarks_on_gaps(list(gates(cas_ends_as("fail", 0, 48)).values())) == []
 
 
 def test_a_system_that_does_not_serve_under_a_fault_it_claims_to_bear_fails():

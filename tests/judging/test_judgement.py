@@ -32,6 +32,15 @@ def test_a_sound_run_passes_without_a_remark():
     assert (passed.valid, passed.remarks, passed.causes) == (True, [], ())
 
 
+def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
+    writes = asked("n1 n2 n3", 0, 2, functions="write"), asked("n1 n2 n3", 28, 30, functions="write")
+    passed = verdict(facts(asked("n1 n2 n3", 0, 30, functions="read"), *writes))
+    assert passed.valid is True
+    assert passed.remarks == [
+        "Put down to chance, since there were few operations: no write was tried during kill-5."
+    ]
+
+
 def test_final_operations_that_were_cut_short_are_no_pass():
     assert failed_gates(facts(SOUND, ending=ending(cut="too slow"))) == {"final-phase-completed": "too slow"}
 

@@ -7,11 +7,13 @@ whole system, so nodes are pooled here; `service.py` and `rates.py` look at each
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
+from .gaps import with_gaps, without_any
 from .service import has_lasted
 from .thresholds import IN_FLIGHT, LEVEL_OF_ONE_AMONG_MANY
 from .timeline import Stretch, absences, stretches
@@ -44,6 +46,7 @@ class Availability:
         A system that claims too little can't fail this check, so the result also says how many those are.
         """
         missing: dict[str, list[str]] = {}
+        absent: dict[str, set[str]] = defaultdict(set)
         asked = claimed = lasted = 0
         for fault in self._facts.faults:
             if fault.began is None or fault.ended is None:
@@ -53,13 +56,16 @@ class Availability:
             claimed += any(stretch.claimed for stretch in during)
             for stretch in filter(self._is_testable, during):
                 asked += 1
+                absent[fault.id] |= without_any(self._successes(stretch))
                 if unserved := self._unserved(stretch, self._under(fault.fault)) or self._given_up(stretch):
                     missing[fault.id] = unserved
-        return gate_with("served-during-faults", {"asked": asked, "claimed": claimed, "of": lasted}, missing)
+        counts = {"asked": asked, "claimed": claimed, "of": lasted}
+        return with_gaps(gate_with("served-during-faults", counts, missing), absent)
 
     def after_faults(self) -> Gate:
         """Check the first long stretch after a fault: any kind ok within the claim, and all by its end."""
         missing: dict[str, list[str]] = {}
+        absent: dict[str, set[str]] = {}
         asked = 0
         testable = list(filter(self._is_testable, self._stretches))
         for fault in self._facts.faults:
@@ -67,13 +73,14 @@ class Availability:
             if not later:
                 continue
             asked += 1
+            absent[fault.id] = without_any(self._successes(later[0]))
             unserved = self._unserved(later[0], later[1:])
             in_time = Span(later[0].start, later[0].start + self._time_to_recover)
             if not any(track.succeeded_during(*in_time) for track in self._functions.values()):
                 unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
                 missing[fault.id] = unserved
-        return gate_with("served-after-faults", {"asked": asked}, missing)
+        return with_gaps(gate_with("served-after-faults", {"asked": asked}, missing), absent)
 
     def while_healthy(self) -> Gate:
         """Check that most operations were served without a fault: what hardly serves is hardly tested.

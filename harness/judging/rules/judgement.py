@@ -12,6 +12,7 @@ from ...verdict import Cause, Gate
 from .commands import NOT_SEEN, judge_endpoints, with_what_clients_saw
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
+from .gaps import remarks_on_gaps
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .objections import Doubt, Objection, unless
@@ -80,6 +81,7 @@ def judge_facts(
         remarks += remarks_on_what_was_not_tested(facts)
     if all(check.valid is True for check in checks) and all(gate.held for gate in gates):
         remarks += remarks_on_excused_failures(facts)
+        remarks += remarks_on_gaps(gates)
     return Judgement(checks, gates, remarks)
 
 

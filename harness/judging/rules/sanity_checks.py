@@ -24,6 +24,7 @@ from ...verdict import Gate
 from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
 from .commands import untested_commands, why_no_command_counts
+from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import misses
 from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
 
@@ -66,7 +67,8 @@ def _completed(attempts: Track, functions: Mapping[str, Track]) -> Gate:
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if never:
         observed["never"] = never
-    return Gate("operations-completed", counts["ok"] > 0 and not never, observed)
+    gate = Gate("operations-completed", counts["ok"] > 0 and not never, observed)
+    return with_gaps(gate, {WHOLE_RUN: {f for f in without_any(succeeded) if functions[f]}})
 
 
 def _overlapped(attempts: Track) -> Gate:
@@ -169,22 +171,26 @@ def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Ga
 def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Track]) -> Gate:
     missing: dict[str, list[str]] = {}
     windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
+    untried: dict[str, set[str]] = {}
     asked = _windows(records)
     for (name, fault), (start, end) in asked.items():
         windows[fault].append((start, end))
         counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
-        absent = unseen(kinds, counts, LEVEL_OF_ONE_AMONG_MANY)
         if not any(counts.values()):
             missing[name] = ["any operation"]
-        elif absent and end - start >= LONG_FAULT:
-            missing[name] = absent
+        elif end - start >= LONG_FAULT:
+            untried[name] = without_any(counts)
+            if absent := unseen(kinds, counts, LEVEL_OF_ONE_AMONG_MANY):
+                missing[name] = absent
     for fault, spans in windows.items():
         if sum(end - start for start, end in spans) >= LONG_FAULT:
             counts = {kind: sum(each.open_during(*span) for span in spans) for kind, each in kinds.items()}
-            absent = unseen(kinds, counts)
-            if absent:
+            if len(spans) > 1:
+                untried[f"any {fault}"] = without_any(counts)
+            if absent := unseen(kinds, counts):
                 missing[fault] = absent
-    return gate_with("attempted-during-faults", {"windows": len(asked), "of": len(asked)}, missing)
+    gate = gate_with("attempted-during-faults", {"windows": len(asked), "of": len(asked)}, missing)
+    return with_gaps(gate, untried)
 
 
 def _windows(records: Sequence[FaultRecord]) -> dict[tuple[str, str], tuple[int, int]]:

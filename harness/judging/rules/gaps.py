@@ -1,0 +1,56 @@
+"""Accounts for the kinds of operation that a sanity check did not see, and excused.
+
+A *gap* is a span, such as one fault, that lacks a kind of operation. Operations are drawn at random, so a
+check may put that down to chance (`attempts.unseen`). The run has then not tested that kind there, so the
+check records all its gaps, and a pass names them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.values import listed
+
+from ...verdict import Gate
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+BY_CHANCE = "missing by chance"
+"""The field of a check's observations that has its gaps."""
+WHOLE_RUN = "the whole run"
+GAPS_SHOWN = 3
+CLAUSES = {
+    "operations-completed": "no {kinds} succeeded in {span}",
+    "attempted-during-faults": "no {kinds} was tried during {span}",
+    "served-during-faults": "no {kinds} succeeded during {span}",
+    "served-after-faults": "no {kinds} succeeded right after {span}",
+}
+
+
+def without_any(counts: Mapping[str, int]) -> set[str]:
+    """Return the kinds of operation of which none was counted."""
+    return {kind for kind, count in counts.items() if not count}
+
+
+def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
+    """Add the kinds that each span lacked to the observations of a check that holds all the same."""
+    gaps = {span: sorted(kinds) for span, kinds in absent.items() if kinds}
+    if not (gaps and gate.held):
+        return gate
+    return Gate(gate.gate, held=True, observed={**gate.observed, BY_CHANCE: gaps})
+
+
+def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
+    """Name the first gaps of a run, and count the others."""
+    gaps = [
+        CLAUSES[gate.gate].format(kinds=listed(kinds, "or"), span=span)
+        for gate in gates
+        if gate.gate in CLAUSES
+        for span, kinds in gate.observed.get(BY_CHANCE, {}).items()
+    ]
+    if not gaps:
+        return []
+    if others := len(gaps[GAPS_SHOWN:]):
+        gaps[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
+    return [f"Put down to chance, since there were few operations: {'; '.join(gaps)}."]
