@@ -1,18 +1,26 @@
 """From a failing simulation to a finding that people talk about."""
 
+import shutil
+
 import pytest
 
 from splitbrain.main import main
 
 
 @pytest.fixture(scope="module")
-def found(tmp_path_factory):
+def shared_store(tmp_path_factory):
     """A store in which an exploration found something, and a run that can't be read."""
     store = tmp_path_factory.mktemp("findings") / "store"
     explored = ["explore", "kv", "--bug", "ack-before-sync", "--seeds", "1", "--jobs", "1"]
     assert main([*explored, "--store", str(store)]) == 1
     (store / "kv" / "half" / "nodes").mkdir(parents=True)
     return store
+
+
+@pytest.fixture
+def found(shared_store, tmp_path):
+    """A copy of that store, which a test may change."""
+    return shutil.copytree(shared_store, tmp_path / "found", symlinks=True)
 
 
 @pytest.mark.slow
