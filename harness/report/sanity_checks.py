@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ..judging.rules.gaps import BY_CHANCE
 from .text import as_json, plural, printable
 
 if TYPE_CHECKING:
@@ -66,7 +67,11 @@ def observed_text(gate: Mapping[str, Any]) -> str:
             return printable(FAILURES[gate["gate"]](gate["observed"]))
         except (LookupError, TypeError, AttributeError):
             pass  # stored by a release that observed other fields
-    return printable(_fields(gate.get("observed")))
+    observed = gate.get("observed")
+    if isinstance(observed, dict) and BY_CHANCE in observed:
+        gaps = [f"{listed(kinds)} ({span})" for span, kinds in observed[BY_CHANCE].items()]
+        observed = {**observed, BY_CHANCE: gaps}
+    return printable(_fields(observed))
 
 
 def _fields(value: Any) -> str:

@@ -9,6 +9,7 @@ from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track,
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
+from splitbrain.report.sanity_checks import observed_text
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
 from splitbrain.systems.promise import NodeNote
@@ -180,11 +181,11 @@ def test_operations_that_a_fault_hits_in_flight_are_not_held_against_the_calm_be
     assert calm_fails(since=2.05)
 
 
-def test_a_kind_that_was_attempted_too_rarely_to_judge_by_is_excused_from_completing():
+def test_a_kind_that_was_refused_has_to_succeed_once_however_rarely_it_was_tried():
     history = operations(until=1.0, outcome=lambda f, at: "fail" if f == "write" and at < 0.2 else "ok")
     few = operations(until=0.6, outcome=lambda f, _at: "fail" if f == "write" else "ok")
     assert failed(history=history, records=()) == set()
-    assert failed(history=few, records=()) == set()
+    assert failed(history=few, records=()) == {"operations-completed"}
 
 
 def test_an_empty_run_fails():
@@ -344,32 +345,50 @@ def test_a_kind_that_was_not_tried_after_a_fault_is_excused_if_it_was_served_lat
     assert missing(without_cas(45, 48), record("a", 43.0, 45.0)) == {"a": ["cas"]}
 
 
+def one_lost_cas(at):
+    kinds = ["read", "write"] * 80
+    kinds[round(at * 10)] = "cas"
+    return operations(kinds=kinds, outcome=silent_between(0, 16, ["cas"]))
+
+
+@pytest.mark.parametrize(("at", "never"), [(1.0, ["cas"]), (5.0, None), (9.0, None), (14.0, ["cas"])])
+def test_a_rare_kind_that_never_succeeded_is_excused_only_by_a_fault_or_its_recovery(at, never):
+    assert gates(one_lost_cas(at))["operations-completed"].observed.get("never") == never
+
+
+def test_the_report_lists_each_gap_with_its_fault():
+    observed = {"asked": 2, "missing by chance": {"a": ["cas", "read"], "b": ["cas"]}}
+    text = observed_text({"gate": "served-after-faults", "held": True, "observed": observed})
+    assert text == "asked 2, missing by chance: cas and read (a); cas (b)"
+
+
 @pytest.mark.parametrize(
     ("history", "records", "said"),
     [
         (
             lambda: without_cas(1.5, 5),
             [record("a", 2.0, 4.5), record("b", 14.0, 18.0)],
-            "no cas was tried during a; no cas succeeded during a",
+            "no cas succeeded during a; no cas was tried during a",
         ),
         (
             lambda: without_cas(4, 7),
             [record("a", 2.0, 4.0), record("b", 7.0, 8.0)],
-            "no cas succeeded right after a",
+            "no cas succeeded in the stretch after a",
         ),
         (
             lambda: operations(kinds=["cas", *["read", "write"] * 80]),
             [record("a", 2.0, 2.6), record("b", 3.0, 3.6)],
             (
-                "no cas was tried during any kill; no cas succeeded right after a; "
-                "no cas succeeded right after b"
+                "no cas succeeded in the stretch after a; no cas succeeded in the stretch after b; "
+                "no cas was tried during any kill"
             ),
         ),
         (
-            lambda: operations(kinds=["cas", *["read", "write"] * 80], outcome=silent_between(0, 1, ["cas"])),
-            [record()],
+            lambda: one_lost_cas(5.0),
+            [record(), record("j", 12.0, 12.5)],
             (
-                "no cas succeeded in the whole run; no cas was tried during k; no cas succeeded during k; "
+                "no cas succeeded in the whole run; no cas succeeded in the stretch after k; "
+                "no cas succeeded in the stretch after j; "
                 "and 1 more, which the report lists with the sanity checks"
             ),
         ),
@@ -379,7 +398,9 @@ def test_a_kind_that_was_not_tried_after_a_fault_is_excused_if_it_was_served_lat
 def test_each_kind_that_is_excused_is_accounted_for(history, records, said):
     found = list(gates(history(), records).values())
     assert all(gate.held for gate in found)
-    assert remarks_on_gaps(found) == [f"Put down to chance, since there were few operations: {said}."]
+    assert remarks_on_gaps(found) == [
+        f"Put down to chance: {said}. Raise --rate and --concurrency to test that."
+    ]
 
 
 def test_a_kind_that_was_served_or_that_fails_a_check_is_not_put_down_to_chance():

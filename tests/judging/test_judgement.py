@@ -34,10 +34,12 @@ def test_a_sound_run_passes_without_a_remark():
 
 def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
     writes = asked("n1 n2 n3", 0, 2, functions="write"), asked("n1 n2 n3", 28, 30, functions="write")
-    passed = verdict(facts(asked("n1 n2 n3", 0, 30, functions="read"), *writes))
+    story = facts(asked("n1 n2 n3", 0, 30, functions="read"), *writes)
+    assert verdict(story, interrupted=True).remarks == []
+    passed = verdict(story)
     assert passed.valid is True
     assert passed.remarks == [
-        "Put down to chance, since there were few operations: no write was tried during kill-5."
+        "Put down to chance: no write was tried during kill-5. Raise --rate and --concurrency to test that."
     ]
 
 

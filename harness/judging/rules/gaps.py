@@ -22,10 +22,11 @@ WHOLE_RUN = "the whole run"
 GAPS_SHOWN = 3
 CLAUSES = {
     "operations-completed": "no {kinds} succeeded in {span}",
-    "attempted-during-faults": "no {kinds} was tried during {span}",
+    "served-after-faults": "no {kinds} succeeded in the stretch after {span}",
     "served-during-faults": "no {kinds} succeeded during {span}",
-    "served-after-faults": "no {kinds} succeeded right after {span}",
+    "attempted-during-faults": "no {kinds} was tried during {span}",
 }
+"""By check. The gaps that leave most untested come first."""
 
 
 def without_any(counts: Mapping[str, int]) -> set[str]:
@@ -44,13 +45,14 @@ def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
 def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
     """Name the first gaps of a run, and count the others."""
     gaps = [
-        CLAUSES[gate.gate].format(kinds=listed(kinds, "or"), span=span)
+        clause.format(kinds=listed(kinds, "or"), span=span)
+        for check, clause in CLAUSES.items()
         for gate in gates
-        if gate.gate in CLAUSES
+        if gate.gate == check
         for span, kinds in gate.observed.get(BY_CHANCE, {}).items()
     ]
     if not gaps:
         return []
     if others := len(gaps[GAPS_SHOWN:]):
         gaps[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
-    return [f"Put down to chance, since there were few operations: {'; '.join(gaps)}."]
+    return [f"Put down to chance: {'; '.join(gaps)}. Raise --rate and --concurrency to test that."]

@@ -79,7 +79,8 @@ def judge_facts(
         remarks.append(NOT_SEEN)
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_what_was_not_tested(facts)
-    if all(check.valid is True for check in checks) and all(gate.held for gate in gates):
+    holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
+    if holds and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_gaps(gates)
     return Judgement(checks, gates, remarks)

@@ -26,6 +26,7 @@ from .availability import Availability, gate_with
 from .commands import untested_commands, why_no_command_counts
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import misses
+from .service import calm_spans
 from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
     functions = {f: facts.attempts.by_function[f] for f in facts.functions}
     availability = Availability(facts)
     return [
-        _completed(facts.attempts.all, functions),
+        _completed(facts, functions),
         _overlapped(facts.attempts.all),
         _moved(notes, facts.system),
         _took_effect(facts),
@@ -59,16 +60,23 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
     ]
 
 
-def _completed(attempts: Track, functions: Mapping[str, Track]) -> Gate:
-    counts = Counter(attempt.status for attempt in attempts)
+def _completed(facts: Facts, functions: Mapping[str, Track]) -> Gate:
+    counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
     # Without faults, no other check would notice that, for example, no write ever succeeded.
-    never = [f for f in unseen(functions, succeeded) if functions[f]]
+    in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
+    beyond_chance = unseen(functions, succeeded)
+    never = [f for f in in_vain if f in beyond_chance or _failed_without_a_fault(functions[f], facts)]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if never:
         observed["never"] = never
     gate = Gate("operations-completed", counts["ok"] > 0 and not never, observed)
-    return with_gaps(gate, {WHOLE_RUN: {f for f in without_any(succeeded) if functions[f]}})
+    return with_gaps(gate, {WHOLE_RUN: set(in_vain)})
+
+
+def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
+    """Chance explains that a rare kind met only faults and conflicts, but no other failure of it."""
+    return any(not attempt.served for span in calm_spans(facts) for attempt in track.within(*span))
 
 
 def _overlapped(attempts: Track) -> Gate:
