@@ -50,7 +50,7 @@ def test_explain_takes_the_options_that_decide(history, capsys):
     path = str(history(("read", 3)))
     assert main(["explain", path, "--initial", "3"]) == 0
     assert main(["explain", path, "--initial", "4", "--model", "register"]) == 1
-    assert "as register" in capsys.readouterr().out
+    assert "as register" in " ".join(capsys.readouterr().out.split())
 
 
 def test_check_and_explain_write_page_graph_and_certificate(history, tmp_path):
