@@ -34,6 +34,8 @@ Groups: TypeAlias = "dict[str, dict[str, list[Call]]]"
 """The successful calls by "read", "cas" or "write", and by their word in a field."""
 MAX_WORDS = 6
 """A field with more different words is data, unless most records lack it."""
+MIN_NUMBERED = 4
+"""Fewer records may have the codes 0, 1 and 2 in that order by chance."""
 BROKEN = 0.1
 """How often a broken system is taken to lose a successful write, or to apply a refused one."""
 NAMED_ODDS, RARE_ODDS, ODDS = 5.0, 0.2, 0.05
@@ -130,7 +132,8 @@ class _Weighing:
             if is_sparse and not _are_rare_texts(guess.answered(path, calls)):
                 continue
             are_addresses = all(vocabulary.ADDRESS.fullmatch(word) for word in words if word)
-            if (len(words) > 1 or _is_named(path)) and not are_addresses:
+            may_tell = _is_named(path) or (len(words) > 1 and not _count_up(guess.table.words(path)))
+            if may_tell and not are_addresses:
                 self._weigh(path, self._groups(path, is_sparse=is_sparse))
         if self._certain:
             self._take(max(self._certain, key=lambda each: each.odds))
@@ -253,6 +256,14 @@ def _is_named(path: str) -> bool:
     return any(
         hint.fits(path) for hint in (COUNT, STATUS, ERROR, FLAGS["applied"], FLAGS["success"])
     ) and not (BOOKKEEPING.parts & set(vocabulary.parts(path)))
+
+
+def _count_up(words: Sequence[str]) -> bool:
+    """Return whether a field numbers the records. In a short log, it has as few words as an outcome."""
+    try:
+        return len(words) >= MIN_NUMBERED and all(b == a + 1 for a, b in pairwise(map(float, words)))
+    except ValueError:
+        return False
 
 
 def _are_rare_texts(values: Sequence[Any]) -> bool:

@@ -331,3 +331,18 @@ def test_a_later_violation_that_is_easier_to_see_is_not_preferred(write, read, s
 def test_a_lost_write_is_told_from_one_that_was_never_promised(outcome, words):
     lines = native(("write", 1, 1), ("write", 2, 2, {"type": outcome}), ("read", None, 2), ("read", None, 1))
     assert words in splitbrain.check(lines).reason
+
+
+@pytest.mark.parametrize(
+    ("field", "numbers", "valid"),
+    [
+        ("index", range(6), False),
+        ("nth", [float(each) for each in range(41, 47)], False),
+        ("nth", [0, 0, 0, 3, 0, 0], "unknown"),
+    ],
+)
+def test_a_field_that_only_numbers_the_records_of_a_short_log_casts_no_doubt(field, numbers, valid, tmp_path):
+    stale = native(("write", 1, 1), ("write", 2, 2), ("read", None, 1))
+    lines = [json.dumps({**line, field: number}) for line, number in zip(stale, numbers, strict=True)]
+    (tmp_path / "log.jsonl").write_text("\n".join(["// exported today", *lines]))
+    assert splitbrain.check(tmp_path / "log.jsonl").valid == valid
