@@ -51,8 +51,8 @@ def bisect(
     with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
         top, trials, suspects = tree.top, RevisionRuns(tree, moved), commits_between(tree.top, good, bad)
         answer = Bisection(trials, suspects, {*wanted}, seconds, interrupted, shown.revisions).find()
-        if answer.replay is not None:
-            name = f"{path.stem}-{str(answer.commit)[:12]}.json"
+        if answer.commit is not None and answer.replay is not None:
+            name = f"{path.stem}-{answer.commit[:12]}.json"
             path = output or (path / name if path.is_dir() else path.with_name(name))
             write_replay(path, replace(answer.replay, case=tree.original(answer.replay.case)))
     document = bisection_to_json(answer, top, path)

@@ -17,10 +17,10 @@ REPLAYS = Path(__file__).parents[1] / "replays"
 CUT = PlannedFault("cut-1", "power-cut", 0.1, when=Trigger("answer write", {}, "n1"), target="triggered")
 
 
-@pytest.fixture(scope="module")
-def shop(tmp_path_factory):
+@pytest.fixture
+def shop(tmp_path):
     """Four commits, of which number 2 brought the bug, and a replay file that shows it."""
-    return with_replay(plant(tmp_path_factory.mktemp("repositories") / "shop", commits=4, bug=2))
+    return with_replay(plant(tmp_path / "shop", commits=4, bug=2))
 
 
 def with_replay(planted):
@@ -74,6 +74,7 @@ def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
     assert ended.code == 2
     assert f"{shop.commits[2][:12]} fails too" in ended.out
     assert "Give an older revision as --good." in " ".join(ended.out.split())
+    assert {file.stem for file in shop.path.glob("*.json")} == {"lost-write"}
 
 
 @pytest.mark.slow
