@@ -139,6 +139,10 @@ class Gate:
     observed: Any = None
 
 
+BY_CHANCE = "missing by chance"
+"""The field of `Gate.observed` with the kinds of operation that were excused (`judging/rules/gaps.py`)."""
+
+
 @dataclass(frozen=True)
 class Requirement:
     """A bound that the caller asked for with `--require`, and what was measured."""

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
-from ..judging.rules.gaps import BY_CHANCE
+from ..verdict import BY_CHANCE
 from .text import as_json, plural, printable
 
 if TYPE_CHECKING:

@@ -11,13 +11,11 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
-from ...verdict import Gate
+from ...verdict import BY_CHANCE, Gate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-BY_CHANCE = "missing by chance"
-"""The field of a check's observations that has its gaps."""
 WHOLE_RUN = "the whole run"
 GAPS_SHOWN = 3
 CLAUSES = {
