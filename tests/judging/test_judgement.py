@@ -43,6 +43,13 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
     ]
 
 
+@pytest.mark.parametrize(("error", "is_excused"), [(CONFLICT, True), ("refused", False)])
+def test_a_conflict_excuses_a_rare_kind_that_never_succeeded_and_a_refusal_does_not(error, is_excused):
+    write = asked("n1", 1, 1.5, "fail", functions="write", error=error)
+    story = facts(asked("n1 n2 n3", 0, 30, functions="read"), write)
+    assert set(failed_gates(story)) == (set() if is_excused else {"operations-completed"})
+
+
 def test_final_operations_that_were_cut_short_are_no_pass():
     assert failed_gates(facts(SOUND, ending=ending(cut="too slow"))) == {"final-phase-completed": "too slow"}
 
