@@ -13,15 +13,18 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any
 
+from ..conclusion.doubts import Doubt
+from ..conclusion.summary import summary_of
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
 from ..plugins import registry
 from ..report.text import plural
 from ..search.extent import too_few
 from ..search.tally import SearchResult
 from ..search.task import Task
-from ..search.verdict import doubts as doubts_about
+from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED, Run, share_under_faults
+from ..verdict import Cause
 from .baseline import judge_bounds
 from .journal import read_runs
 from .triage import CampaignFinding, Subject, subject_of, what_was_found
@@ -84,22 +87,24 @@ class TestCounts:
         served = test.bugs and self.outcomes["invalid"]
         return "" if not test.shares_machine or served else too_few(self.outcomes.total())
 
-    def doubts(self) -> Iterator[str]:
+    def doubts(self) -> Iterator[Doubt]:
         """Yield reasons to doubt its valid runs."""
         test, runs, name = self.test, self.outcomes.total(), self.title
         bugs = " and ".join(test.bugs)
         if test.canary:
             if not self.outcomes["invalid"]:
-                yield (
+                yield Doubt(
                     f"The canary {name} with the seeded bug {bugs} was not detected in {runs} runs, so this "
                     "campaign might not have found anything."
                 )
             return
         if not runs:
-            yield f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
+            yield Doubt(
+                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
+            )
             return
-        for doubt in doubts_about(self.search, may_be_short=True):
-            yield f"{name}: {doubt}"
+        for doubt in conclude_search(self.search, may_be_short=True).doubts:
+            yield Doubt(f"{name}: {doubt.sentence}", doubt.cause)
 
 
 def summarise(
@@ -134,10 +139,12 @@ def summarise(
     bounds = judge_bounds(campaign)
     doubts = [doubt for each in reversed(tallies) for doubt in each.doubts()]
     if gone:
-        doubts.insert(0, GONE.format(plural(gone, "run")))
+        doubts.insert(0, Doubt(GONE.format(plural(gone, "run")), Cause.HARNESS_ERROR))
     if interrupted:
-        doubts.insert(0, f"{why or 'It was interrupted'}; the same command resumes it.")
-    code, reason = _conclude(runs, found, broken, doubts, bounds)
+        doubts.insert(
+            0, Doubt(f"{why or 'It was interrupted'}; the same command resumes it.", Cause.INTERRUPTED)
+        )
+    code, reason = _conclude(runs, found, broken, doubts, bounds, interrupted=interrupted)
     if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if code in (VALID, MISSED):
@@ -157,7 +164,7 @@ def summarise(
         "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
         "findings": [each.to_json() for each in found],
         "bounds": bounds,
-        "doubts": doubts,
+        "doubts": [doubt.sentence for doubt in doubts],
         "failed": [{"number": each.number, "reason": each.reason} for each in broken[:MAX_LISTED_RUNS]],
         "canaries": [
             {**each.to_json(), "convicted": each.outcomes["invalid"] > 0}
@@ -180,8 +187,10 @@ def _conclude(
     runs: int,
     found: Sequence[CampaignFinding],
     broken: Sequence[Run],
-    doubts: Sequence[str],
+    doubts: Sequence[Doubt],
     bounds: Sequence[Mapping[str, Any]],
+    *,
+    interrupted: bool,
 ) -> tuple[int, str]:
     """Return the exit code and the sentence that gives its reason."""
     wanting = [each for each in found if each.is_wanting]
@@ -190,20 +199,23 @@ def _conclude(
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
     if others := sorted(excused - {each.finding.kind for each in found}):
         told += f" Their runs also had {', '.join(others)}, excused with them although its cause may differ."
-    if wanting:
-        failing = len({number for each in wanting for number in each.numbers})
-        states = _counted(Counter(each.finding.state for each in wanting))
-        found_words = "finding needs" if len(wanting) == 1 else "findings need"
-        attention = f"{len(wanting)} {found_words} attention ({states})"
-        return INVALID, f"{attention}: {failing:,} of {runs:,} runs failed.{told}"
-    if broken:
+    failing = len({number for each in wanting for number in each.numbers})
+    states = _counted(Counter(each.finding.state for each in wanting))
+    found_words = "finding needs" if len(wanting) == 1 else "findings need"
+    summary = summary_of(
+        runs,
+        f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}.",
+        f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {runs:,} runs failed.",
+        doubts,
+        is_violated=bool(wanting),
+        interrupted=interrupted,
+    )
+    if broken and summary.valid is not False:
         counted = plural(len(broken), "run")
         return HARNESS, f"{counted} could not be carried out. The first: {broken[0].reason}{told}"
-    if doubts:
-        return UNKNOWN, doubts[0] + told
-    if missed := [each for each in bounds if each["state"] == "missed"]:
+    if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
         return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{told}"
-    return VALID, f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}.{told}"
+    return summary.exit_code, summary.reason + told
 
 
 def _barely_searched(tallies: Sequence[TestCounts]) -> str:

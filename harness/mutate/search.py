@@ -12,6 +12,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from ..conclusion.summary import conclude
 from ..errors import HarnessError, UsageError
 from ..search.explore import explore, plan_campaign
 from ..search.generate.space import Limits, open_space
@@ -83,10 +84,8 @@ class _Job:
             return Result("crashed", reason=campaign.stuck)
         if campaign.runs < self.seeds:
             return Result("undecided", reason=f"only {campaign.runs} seeds ran within --time")
-        if campaign.unrepeated or 2 * len(campaign.undecided) > campaign.runs:
-            return Result("undecided", reason="its runs were UNKNOWN or not deterministic")
-        unserved = campaign.successes.doubt()
-        return Result("undecided", reason=unserved) if unserved else Result("survived")
+        summary = conclude(campaign, bugs=campaign.task.bugs)
+        return Result("survived") if summary.valid is True else Result("undecided", reason=summary.reason)
 
 
 def search(
@@ -140,10 +139,11 @@ def _check_unchanged(task: Task, seeds: int, jobs: int) -> None:
     if campaign.interrupted:
         raise KeyboardInterrupt
     failing = [*(each.seed for each in campaign.findings), *campaign.unrepeated]
-    if failing or campaign.stuck or 2 * len(campaign.undecided) > campaign.runs:
-        what = f"fails with seed {failing[0]}" if failing else "hangs, or most of its runs are UNKNOWN,"
+    if failing:
         raise UsageError(
-            f"{task.system} {what} without any mutation. Fix that first: `splitbrain explore` shows it."
+            f"{task.system} fails with seed {failing[0]} without any mutation. Fix that first: "
+            "`splitbrain explore` shows it."
         )
-    if unserved := campaign.successes.doubt():
-        raise UsageError(f"{task.system} is UNKNOWN without any mutation. {unserved}")
+    summary = conclude(campaign)
+    if summary.valid is not True:
+        raise UsageError(f"{task.system} is UNKNOWN without any mutation. {summary.reason}")

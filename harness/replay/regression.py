@@ -8,18 +8,27 @@ its time runs out first.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from copy import deepcopy
+from dataclasses import dataclass, field, replace
 from random import Random
 from time import process_time
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from msgspec import structs
+
+from ..conclusion.doubts import Doubt
+from ..conclusion.summary import conclude
+from ..conclusion.tally import Tally
+from ..faults.plan import Plan
 from ..simulation.check_case import Assessment, assess
+from ..simulation.run_result import functions_of
 from ..simulation.simulate import Outcome, simulate
 from ..spec.resolve import resolve
+from ..store.run_journals import Run
 from ..verdict import Cause, Verdict
 from .neighbours import Neighbourhood, Variation
 from .replay import Repetition, repeat, verdict_of
-from .scenario import Following, following
+from .scenario import Following, following, has_succeeded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,6 +48,8 @@ MIN_PASSING_RUNS, MIN_PASSING_SEEDS = 100, 30
 """Runs and seeds needed to declare the failure gone. A seed decides the nodes' own random draws."""
 MIN_FOLLOWED_SHARE = 0.6
 """Share of recorded steps that counts as reaching the scenario. A fix changes the steps after it."""
+CALM_SECONDS = 5.0
+"""The length of a run without faults that shows whether the system still serves."""
 BEST_RUNS_KEPT = 8
 """Number of best runs that are varied further."""
 
@@ -62,6 +73,8 @@ class Regression:
     """The seeded bugs of the recording, if all of them are still in the system."""
     passed_checks: Sequence[CheckResult] = ()
     """The checks of a run that reached the scenario and held. The recorded case may now test nothing."""
+    tally: Tally = field(default_factory=Tally)
+    """The runs that reached the scenario and held."""
 
     @property
     def sentence(self) -> str:
@@ -91,18 +104,20 @@ class Regression:
         verdict = verdict_of(self.shown)
         if self.result == "reproduced" or not self.sentence:
             return replace(verdict, remarks=[*verdict.remarks, *filter(None, [self.sentence])])
-        if self.result == "gone" and self.seeded:
+        if self.result == "not reached":
+            return replace(verdict, valid="unknown", reason=self.sentence)
+        if self.seeded:
             told = f"{self.runs} runs passed with the bug {self.seeded[0]}: the file no longer triggers it."
             return replace(verdict, valid="unknown", reason=told)
-        if self.result == "gone":
-            for check in self.passed_checks:
-                if check.cause == Cause.SET_UP:  # it raised, which a larger run would not mend
-                    return replace(verdict, valid="unknown", reason=check.reason, checks=self.passed_checks)
-            reason = self.sentence
-            if any(check.valid is not True for check in self.passed_checks):
-                reason += " These runs are too small for some checks that had no part in the failure."
-            return replace(verdict, valid=True, reason=reason, checks=self.passed_checks)
-        return replace(verdict, valid="unknown", reason=self.sentence)
+        passed = self.sentence
+        if any(check.valid is not True for check in self.passed_checks):
+            passed += " These runs are too small for some checks that had no part in the failure."
+        # A larger run would not mend a property that raised.
+        raised = [
+            Doubt(check.reason, Cause.SET_UP) for check in self.passed_checks if check.cause == Cause.SET_UP
+        ]
+        summary = conclude(self.tally, passed=passed, doubts=raised)
+        return replace(verdict, valid=summary.valid, reason=summary.reason, checks=self.passed_checks)
 
     def to_json(self) -> dict[str, Any]:
         """Return what `--json` prints as `regression`."""
@@ -152,6 +167,7 @@ def retest(
         missing=closest.missing,
         seeded=seeded,
         passed_checks=search.passed_checks,
+        tally=search.final_tally(),
     )
 
 
@@ -177,7 +193,7 @@ class _Search:
         self._seen = {self._around.recorded}
         self._plateau = 0
         self.best = [self._last]
-        self.reached = 0
+        self._tally = Tally()
         self.seeds: set[tuple[int, ...]] = set()
         """The seeds of the runs that reached the scenario."""
         self.passed_checks: Sequence[CheckResult] = ()
@@ -186,6 +202,10 @@ class _Search:
     @property
     def runs(self) -> int:
         return len(self._seen)
+
+    @property
+    def reached(self) -> int:
+        return self._tally.runs
 
     @property
     def has_enough(self) -> bool:
@@ -206,7 +226,7 @@ class _Search:
             return Repetition(case, outcome, assessment, same=False, remarks=self._first.remarks)
         followed = self._following(case, outcome)
         if _holds(self._replayed, assessment) and followed.struck and followed.share >= MIN_FOLLOWED_SHARE:
-            self.reached += 1
+            self._tally.add(self._passed(outcome))
             self.seeds.add(variation.seeds)
             self.passed_checks = self.passed_checks or assessment.checks
         if followed.share > self.best[0].following.share:
@@ -218,6 +238,28 @@ class _Search:
             by_seed.setdefault(each.variation.seeds, each)
         self.best = list(by_seed.values())[:BEST_RUNS_KEPT]
         return None
+
+    def final_tally(self) -> Tally:
+        """Return the sums over the runs that reached the scenario and held.
+
+        A fix may rightly refuse an operation in this scenario, such as a read on a deposed leader. It must
+        still serve that operation without faults.
+        """
+        tally, case = deepcopy(self._tally), self._first.case
+        if self.is_gone and conclude(tally).valid is not True:
+            plan = Plan(case.plan.seed, CALM_SECONDS, 0.0)
+            calm = structs.replace(case, plan=plan, operations=None, crash_points=(), overrides=())
+            tally.add(self._passed(simulate(calm, self._resolved)))
+        return tally
+
+    def _passed(self, outcome: Outcome) -> Run:
+        """Return the result of a run that held, with the operations that succeeded in the recording."""
+        functions = {
+            f: counts
+            for f, counts in functions_of(self._resolved, outcome).items()
+            if has_succeeded(f, self._replayed.scenario)
+        }
+        return Run(system=self._resolved.system.name, started="", verdict="valid", functions=functions)
 
     def _next(self) -> Variation:
         last, random = self._last, self._random

@@ -99,6 +99,11 @@ def following(
     return Following(times, share, missing, struck=not spared)
 
 
+def has_succeeded(f: str, scenario: Sequence[ScenarioEvent]) -> bool:
+    """Return whether an operation of this kind ended as ok in a scenario."""
+    return any(step.what.endswith(f"({f}) ends as ok") for step in scenario)
+
+
 def _in_order(times: Mapping[ScenarioEvent, int]) -> int:
     """Return the largest number of steps that happened in their recorded order."""
     ends: list[int] = []

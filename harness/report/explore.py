@@ -62,6 +62,9 @@ def render_campaign(
         commands = [command_line("repeat", "replay", file) for file in files[: None if verbose else 1]]
         if verdict["runs"] and not commands:
             commands = [f"next:   add --seed {verdict['first_seed'] + verdict['runs']} to search further"]
+        if verdict["valid"] is True:
+            measure = command_line("worth", "mutate", verdict["system"])
+            commands.append(f"{measure}   # which small mistakes a search would miss")
         return joined([[*head, *indented(limits)], coverage, commands])
     worst, *others = verdict["violations"]
     found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
@@ -151,7 +154,7 @@ def extent_in_words(extent: Mapping[str, Any]) -> str:
 
 def _states(extent: Mapping[str, Any]) -> str:
     if extent["states"] <= 1:
-        return "The nodes never call `note`, so the search can't tell whether it still reached new states."
+        return "The nodes write at most one kind of `note`, so the search can't tell how much it reached."
     states = f"The runs reached {plural(extent['states'], 'state')}"
     if not extent["late_states"]:
         return f"{states}, and no new one after run {extent['last_new_state']:,}."

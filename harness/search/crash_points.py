@@ -10,7 +10,7 @@ that is cut short has still tried every kind.
 from __future__ import annotations
 
 from contextlib import closing
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,18 +18,20 @@ from msgspec.structs import replace
 
 from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
+from ..conclusion.tally import Tally
 from ..faults.plan import Plan
 from ..simulation.check_case import assess
 from ..simulation.determinism import HASH_SEEDS, compare_traces
+from ..simulation.run_result import result_of
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
 from ..spec.run_spec import RunSpec, places
 from ..support.workers import results
-from .successes import Successes, functions_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Sequence
 
+    from ..store.run_journals import Run
     from .generate.space import Space
 
 MILLISECOND = 1_000_000
@@ -50,9 +52,7 @@ class Crash(NamedTuple):
     point: CrashPoint
     kinds: tuple[str, ...]
     summary: str
-    undecided: str = ""
-    """Why a check of its run was not decided."""
-    functions: Mapping[str, tuple[int, int]] = {}
+    run: Run
 
 
 @dataclass(frozen=True)
@@ -61,14 +61,18 @@ class CrashSearch:
 
     case: RunSpec
     points: int
-    tried: int
+    tally: Tally
     harmful: tuple[Crash, ...]
     seconds: float
-    interrupted: bool = False
-    divergence: str = ""
-    """How a run of the case differed when it was repeated in another process."""
-    undecided: tuple[Crash, ...] = ()
-    successes: Successes = field(default_factory=Successes)
+
+    @property
+    def tried(self) -> int:
+        return self.tally.runs
+
+    @property
+    def divergence(self) -> str:
+        """How a run of the case differed when it was repeated in another process."""
+        return self.tally.divergence
 
 
 @dataclass(frozen=True)
@@ -125,8 +129,7 @@ def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint) -> Crash:
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
     assessment = assess(resolved, outcome)
     summary = assessment.violations[0].summary if assessment.kinds else ""
-    undecided = next((check.reason for check in assessment.checks if check.valid == "unknown"), "")
-    return Crash(point, assessment.kinds, summary, undecided, functions_of(resolved, outcome))
+    return Crash(point, assessment.kinds, summary, result_of(resolved, outcome, assessment, case.seed))
 
 
 def crash_everywhere(
@@ -143,34 +146,20 @@ def crash_everywhere(
     resolved = resolve(case)
     divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1])
     if divergence is not None:
-        return CrashSearch(case, 0, 0, (), monotonic() - begun, divergence=divergence.sentence())
+        return CrashSearch(case, 0, Tally(divergence=divergence.sentence()), (), monotonic() - begun)
     points = crash_points(case, resolved, ways=ways)
     runs = results(CrashTask(case, tuple(points)), range(len(points)), jobs)
-    tried, harmful, undecided, interrupted = 0, list[Crash](), list[Crash](), False
-    successes = Successes()
+    tally, harmful = Tally(), dict[int, Crash]()
     try:
         with closing(runs):
-            for tried, (_, crash) in enumerate(runs, 1):
-                successes.add(crash.functions)
+            for number, crash in runs:
+                tally.add(replace(crash.run, seed=number))  # all runs have the seed of the case
                 if crash.kinds:
-                    harmful.append(crash)
-                elif crash.undecided:
-                    undecided.append(crash)
-                progress(tried, len(points), len(harmful))
+                    harmful[number] = crash
+                progress(tally.runs, len(points), len(harmful))
                 if (harmful and stop_at_first) or (seconds is not None and monotonic() - begun >= seconds):
                     break
     except KeyboardInterrupt:
-        interrupted = True
-    order = {point: number for number, point in enumerate(points)}
-    for crashes in (harmful, undecided):
-        crashes.sort(key=lambda crash: order[crash.point])
-    return CrashSearch(
-        case,
-        len(points),
-        tried,
-        tuple(harmful),
-        monotonic() - begun,
-        interrupted,
-        undecided=tuple(undecided),
-        successes=successes,
-    )
+        tally.interrupted = True
+    in_order = tuple(harmful[number] for number in sorted(harmful))
+    return CrashSearch(case, len(points), tally, in_order, monotonic() - begun)

@@ -2,7 +2,7 @@
 
 A *state* is abstract: a kind of event that a node noted, with its flags, or two such events in a row on one
 node. Numbers and names are left out, so a system has finitely many, and a search that is long enough stops
-finding any.
+finding any. The count means something only if the nodes write several kinds of note of their own.
 """
 
 from __future__ import annotations
@@ -26,6 +26,12 @@ if TYPE_CHECKING:
 
 State: TypeAlias = tuple[Any, ...]
 
+FRAMEWORK_NOTES = frozenset(
+    {"started", "dropped", "torn-tail-dropped", "closed", "routed", "reconnected", "disconnected"}
+    | {"exception", "preempted", "split_read"}
+)
+"""The kinds of note that splitbrain writes for any node. They say nothing of a protocol."""
+
 LEAST_RUNS = 100
 """Minimum runs for a valid search. Many seeded bugs fail only one run in fifty."""
 
@@ -48,6 +54,11 @@ def states_of(outcome: Outcome) -> frozenset[State]:
         found.update(events)
         found.update(pair for pair in set(pairwise(events)) if pair[0] != pair[1])
     return frozenset(found)
+
+
+def has_telling_states(outcome: Outcome) -> bool:
+    """Return whether the nodes wrote more than one kind of note of their own in a run."""
+    return len({note.kind for notes in outcome.notes.values() for note in notes} - FRAMEWORK_NOTES) > 1
 
 
 @dataclass

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
@@ -21,13 +20,12 @@ from ..errors import HarnessError
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
+from ..simulation.run_result import result_of
 from ..simulation.simulate import Outcome, simulate
 from ..store.run_journals import Run
-from ..verdict import causes_of
-from .extent import states_of
+from .extent import has_telling_states, states_of
 from .generate.cases import draw
 from .generate.space import Limits, Space, Vocabulary, open_space
-from .successes import functions_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -108,32 +106,22 @@ def summarise(
     except HarnessError as error:
         raise type(error)(f"seed {case.seed}: {error}") from error
     assessment = assess(resolved, outcome)
-    broken = {violation.kind: violation.summary for violation in reversed(assessment.violations)}
-    repeated = not broken or {*broken} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}
-    undecided = [check.reason for check in assessment.checks if check.valid == "unknown"]
-    verdict = "invalid" if broken and repeated else "unknown" if broken or undecided else "valid"
-    run = Run(
-        system=resolved.system.name,
-        started="",
+    run = result_of(resolved, outcome, assessment, case.seed)
+    if run.kinds and not {*run.kinds} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}:
+        run = replace(run, verdict="unknown", repeated=False)
+    states = states_of(outcome) if has_telling_states(outcome) else ()
+    run = replace(
+        run,
         workload=case.workload,
         bugs=case.bugs,
-        verdict=verdict,
-        reason=" ".join(broken.values() or undecided[:1]),
-        causes=tuple(map(str, causes_of(assessment.checks))) if verdict == "unknown" else (),
-        seed=case.seed,
         ended=outcome.ended,
         steps=outcome.steps,
-        broken=broken,
-        kinds=tuple(broken),
-        findings=(assessment.finding(resolved.system.name),) if verdict == "invalid" else (),
-        repeated=repeated,
+        findings=(assessment.finding(resolved.system.name),) if run.verdict == "invalid" else (),
         reached=reached(outcome, patterns),
         coverage=coverage,
         nodes=len(case.members),
-        states=tuple(sorted(crc32(repr(state).encode()) for state in states_of(outcome))),
+        states=tuple(sorted(crc32(repr(state).encode()) for state in states)),
         faults=tuple(sorted(case.faults)),
-        outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
-        functions=functions_of(resolved, outcome),
     )
     return run, outcome
 

@@ -30,7 +30,7 @@ from ..search.explore import explore
 from ..search.generate.cases import draw, survey
 from ..search.generate.space import Limits
 from ..search.task import Task, repeats
-from ..search.verdict import doubts
+from ..search.verdict import conclude_search
 from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
@@ -165,7 +165,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         raise found(case, seed=seed, kind=kind, directory=folder)
     if search.stuck:
         raise StuckError(search.stuck)
-    for doubt in doubts(search, may_be_short=True):
+    for doubt, _ in conclude_search(search, may_be_short=True).doubts:
         if search.unrepeated:
             divergence = repeats(search.task, min(search.unrepeated), ())
             raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)

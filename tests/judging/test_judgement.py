@@ -4,11 +4,12 @@ import pytest
 
 from splitbrain.backends.lives import KILL
 from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.conclusion.doubts import doubts_about
+from splitbrain.conclusion.tally import Tally, Undecided
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
 from splitbrain.judging.rules.hits import misses
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.workers import judge_workers
-from splitbrain.search.passing import Undecided, doubts_about_runs
 from splitbrain.store.run_journals import Run
 from splitbrain.verdict import conclude
 
@@ -223,7 +224,7 @@ def test_a_starved_machine_excuses_a_late_job_and_no_wrong_answer():
 )
 def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_words(causes, passes):
     undecided = {seed: Undecided("the machine was starved", own) for seed, own in enumerate(causes)}
-    assert (not list(doubts_about_runs(20, undecided, interrupted=False, missed_bugs=()))) is passes
+    assert (not list(doubts_about(Tally(runs=20, undecided=undecided)))) is passes
 
 
 @pytest.mark.parametrize(

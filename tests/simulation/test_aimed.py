@@ -1,6 +1,7 @@
 """Cases with an adversary in their network, larger clusters, and how far a search looked."""
 
 from dataclasses import replace as changed
+from pathlib import Path
 from typing import get_args
 
 import pytest
@@ -11,10 +12,12 @@ from splitbrain.backends.sim.overrides import Address, Override
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.report.explore import extent_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.explore import explore
 from splitbrain.search.extent import Extent
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.kinds import CaseKind, kind_of
 from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.search.task import Task
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
@@ -141,3 +144,12 @@ def test_a_promise_sees_the_crashes_of_a_run_whose_disks_are_slow(settles):
     slow = Environment(disk=Disk(sync=110_000_000), settles=settles)
     case = replace(prepare(options).spec, plan=Plan(1, 9.0, 0.5, faults), environment=slow, rate=30.0)
     assert assess(resolve(case), simulate(case, resolve(case))).kinds == ()
+
+
+def test_states_are_not_counted_where_the_nodes_write_a_single_kind_of_note():
+    def extent(system):
+        search = explore(Task(system, (), Limits(), sample=0), seeds=2)
+        return extent_in_words(search.extent.to_json(search.task.space().described))
+
+    assert "at most one kind of `note`" in extent(f"{Path(__file__).with_name('flawed.py')}:Unreadable")
+    assert "The runs reached" in extent("paxos")

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.conclusion.tally import Undecided
 from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, Vocabulary
-from splitbrain.search.passing import Undecided
 from splitbrain.search.tally import SearchResult
 from splitbrain.search.task import Task, repeats
 from splitbrain.search.verdict import judge, verdict_of

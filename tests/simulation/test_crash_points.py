@@ -67,7 +67,7 @@ def test_crashes_pass_only_if_their_runs_could_have_shown_a_bug(system, valid, s
 @pytest.mark.slow
 def test_a_seeded_bug_that_no_crash_shows_is_no_pass():
     verdict = verdict_of_crashes(crash_everywhere(small("ack-before-sync"), ways=[False]), {})
-    assert (verdict["valid"], "showed at none" in verdict["reason"]) == ("unknown", True)
+    assert (verdict["valid"], "was not found in" in verdict["reason"]) == ("unknown", True)
 
 
 def test_a_system_whose_runs_differ_elsewhere_is_not_searched():

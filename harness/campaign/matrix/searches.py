@@ -19,11 +19,13 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ...backends.capabilities import is_simulated
+from ...conclusion.summary import conclude
+from ...conclusion.tally import Tally
 from ...runner.prepare import RunOptions
-from ...search.passing import Undecided, doubts_about_runs
 from ...spec.options import run_words
 from ...store.run_journals import FAILED, Run
 from ...support.subcommand import Subcommand
+from ...verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -87,15 +89,9 @@ def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
         result = replace(result, summary=first["summary"], replay=first["replay"] or "")
     if search.bugs or result.error:
         return result
-    # A control shows that the system passes without its bugs only by the rule of every other search.
-    reasons = [
-        Undecided(group["reason"], tuple(group["causes"]))
-        for group in verdict["undecided"]["reasons"]
-        for _ in range(group["runs"])
-    ]
-    doubts = doubts_about_runs(result.runs, dict(enumerate(reasons)), interrupted=False, missed_bugs=())
-    if not result.kinds and (doubt := next(doubts, None)):
-        result = replace(result, verdict=FAILED, reason=doubt)
+    # A control may be short, since the user limits its time. Any other doubt of `explore` holds.
+    if set(result.causes) - {Cause.TESTED_TOO_LITTLE}:
+        result = replace(result, verdict=FAILED)
     return replace(result, coverage=verdict["coverage"])
 
 
@@ -114,7 +110,10 @@ def _run(search: Search, store: Path) -> BugSearchResult:
         if result.error:
             return result
         _forget(verdict, store)
-        if not search.bugs or result.seconds >= search.seconds or runs == search.seeds:
+        if not search.bugs:
+            summary = conclude(Tally.of([result]))
+            return result if summary.valid is True else replace(result, verdict=FAILED, reason=summary.reason)
+        if result.seconds >= search.seconds or runs == search.seeds:
             return result
 
 

@@ -13,8 +13,11 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ...backends.capabilities import is_simulated
+from ...conclusion.doubts import Doubt
+from ...conclusion.summary import Summary, summary_of
 from ...faults.base import not_promised
 from ...plugins import registry
+from ...verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -39,10 +42,8 @@ def summarise(
     rows = [_row(target, columns, found) for target in targets]
     rows.sort(key=_hardness)
     controls = [_control(each) for each in found if not each.search.bugs]
-    valid, reason = judge(rows, controls, cut_short=cut_short)
     return {
-        "valid": valid,
-        "reason": reason,
+        **_conclude(rows, controls, sum(each.runs for each in found), cut_short=cut_short).to_json(),
         "columns": [{"on": column.on, "faults": column.faults} for column in columns],
         "bugs": rows,
         "controls": controls,
@@ -51,28 +52,30 @@ def summarise(
             for each in reversed(found)
             if each.coverage and each.search.faults is None
         },
-        "interrupted": cut_short,
     }
 
 
-def judge(
-    rows: Sequence[Mapping[str, Any]], controls: Sequence[Mapping[str, Any]], *, cut_short: bool
-) -> tuple[bool | str, str]:
-    """Return the verdict on a whole matrix, and one sentence why."""
+def _conclude(
+    rows: Sequence[Mapping[str, Any]], controls: Sequence[Mapping[str, Any]], runs: int, *, cut_short: bool
+) -> Summary:
+    """Return the verdict on a whole matrix. The doubts about a control's runs are its `trouble`."""
     accused = sorted({each["system"] for each in controls if each["kinds"] and each["promised"]})
-    if accused:
-        return False, f"Without any seeded bug, {listed(accused)} violated a property."
     results = Counter(cell["result"] for row in rows for cell in row["cells"])
     tried = results.total() - results[NOT_TRIED]
     told = f"{results[FOUND]} of {tried} searches found their bug"
+    doubts = []
     if cut_short:
-        return "unknown", f"The matrix was interrupted: {told}."
-    with_errors = sorted({each["system"] for each in controls if each["trouble"]})
-    if with_errors:
-        return "unknown", f"{told}, and the controls of {listed(with_errors)} had errors."
+        doubts.append(Doubt(f"The matrix was interrupted: {told}.", Cause.INTERRUPTED))
+    if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
+        doubts.append(
+            Doubt(f"{told}, and the controls of {listed(with_errors)} had errors.", Cause.NOT_DECIDED)
+        )
     if not tried:
-        return "unknown", "There was no seeded bug to search for."
-    return (True if results[FOUND] == tried else "unknown"), f"{told}."
+        doubts.append(Doubt("There was no seeded bug to search for."))
+    if results[FOUND] < tried:
+        doubts.append(Doubt(f"{told}."))
+    violated = f"Without any seeded bug, {listed(accused)} violated a property." if accused else ""
+    return summary_of(runs, f"{told}.", violated, doubts, is_violated=bool(accused), interrupted=cut_short)
 
 
 def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchResult]) -> dict[str, Any]:

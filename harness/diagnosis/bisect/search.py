@@ -15,6 +15,8 @@ from math import ceil
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...conclusion.summary import conclude
+from ...conclusion.tally import Tally
 from ...errors import HarnessError, UsageError
 from ...support.workers import cores, results
 from .trials import Recording, RevisionRuns, Shown, is_drawn
@@ -106,6 +108,8 @@ class Bisection:
         """By revision and number of a run: whether it failed."""
         self._broken: dict[int, str] = {}
         """Why a revision can't be run."""
+        self._passes: dict[int, Tally] = defaultdict(Tally)
+        """By revision: its drawn runs that were valid."""
         self._known = [0]
         """The replay itself, and runs that failed somewhere, the newest last."""
         self._left = len(self.suspects.ids) - 1
@@ -237,7 +241,8 @@ class Bisection:
         numbers = chain(known, islice(self._near, NEARBY_RUNS), self._drawn)
         try:
             with closing(results(self.trials, numbers, self._jobs)) as shown:
-                for number, result in shown:
+                for number, alone in shown:
+                    result = self._with_doubts(place, number, alone)
                     waiting.discard(number)
                     fails = not self.wanted.isdisjoint((result.finding, *result.kinds))
                     if not result.reason:
@@ -260,6 +265,17 @@ class Bisection:
                         return
         except HarnessError as error:
             self._broken[place] = str(error)
+
+    def _with_doubts(self, place: int, number: int, shown: Shown) -> Shown:
+        """Object to a valid run while the revision's valid runs prove nothing together.
+
+        A revision that refuses every read passes each run, whether or not it has the bug.
+        """
+        if shown.run is None or shown.objection or not is_drawn(number):
+            return shown
+        self._passes[place].add(shown.run)
+        summary = conclude(self._passes[place])
+        return shown if summary.valid is True else shown._replace(objection=summary.reason)
 
     def _gives_up(self, place: int, runs: int, last: Shown) -> bool:
         """Return whether to leave a revision whose last `runs` gave no evidence; note if it is broken."""

@@ -22,6 +22,7 @@ from ...replay.replay import check_case, record
 from ...search.generate.cases import draw, surveyed
 from ...search.generate.space import Limits, Space
 from ...simulation.check_case import assess
+from ...simulation.run_result import result_of
 from ...simulation.simulate import simulate
 from ...spec.resolve import resolve
 from ..cause.futures import natural
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 
     from ...replay.file import Replay
     from ...spec.run_spec import RunSpec
+    from ...store.run_journals import Run
     from .tree import Tree
 
 EXTRA_SECONDS = 1.0
@@ -45,6 +47,7 @@ class Shown(NamedTuple):
     reason: str = ""
     objection: str = ""
     """Why a run that was carried out did not pass: a violation, or what left it undecided."""
+    run: Run | None = None
 
 
 @dataclass(frozen=True)
@@ -80,7 +83,11 @@ class RevisionRuns:
                 return Shown(reason=str(error))
             assessment = assess(needed, outcome)
             objection = next((check.reason for check in assessment.checks if check.valid is not True), "")
-            return Shown(assessment.finding(resolved.system.name), assessment.kinds, objection=objection)
+            finding, run = (
+                assessment.finding(resolved.system.name),
+                result_of(needed, outcome, assessment, number),
+            )
+            return Shown(finding, assessment.kinds, objection=objection, run=run)
 
         return shows
 

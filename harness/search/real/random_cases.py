@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from ..passing import by_reason
+from ...conclusion.tally import by_reason
 from .coverage import Feature, features_of
 from .generate import CaseGenerator
 

@@ -15,6 +15,7 @@ from msgspec import structs
 
 from splitbrain.systems.contract import SECOND
 
+from ...conclusion.tally import Tally, Undecided
 from ...errors import HarnessError, UndecidedError, UsageError, writing
 from ...findings.fingerprint import Fingerprint, fingerprints
 from ...judging.judge import judge_and_keep
@@ -28,7 +29,6 @@ from ...store.run_journals import Run, record_runs
 from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
-from ..passing import Undecided
 from .coverage import Feature, leader_changes
 from .points import Points
 from .random_cases import RandomCases
@@ -95,10 +95,14 @@ class Progress:
         return found
 
     @property
+    def tally(self) -> Tally:
+        """The sums over the runs so far."""
+        return Tally.of((case_run.result for case_run in self.case_runs), interrupted=self.interrupted)
+
+    @property
     def undecided(self) -> dict[int, Undecided]:
         """The reason of each run that decided nothing, by seed."""
-        results = (case_run.result for case_run in self.case_runs)
-        return {run.seed: Undecided.of(run) for run in results if run.verdict not in ("valid", "invalid")}
+        return self.tally.undecided
 
 
 @dataclass(frozen=True)

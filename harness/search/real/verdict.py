@@ -1,7 +1,7 @@
 """The verdict of a search on real processes, as `explore --json` prints it.
 
-Without a finding a search is valid if its runs pass (`passing.py`), and each fault was in a valid run, where
-it was seen to take effect.
+Without a finding a search is valid if its runs pass (`conclusion/doubts.py`), and each fault was in a valid
+run, where it was seen to take effect.
 """
 
 from __future__ import annotations
@@ -10,9 +10,11 @@ from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
+from ...conclusion.doubts import Doubt
+from ...conclusion.summary import Summary, conclude
+from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
 from ...store.run_journals import share_under_faults
-from ..passing import by_reason, doubts_about_runs
 from .coverage import ERROR, LOG_LINE, assertions_in
 
 if TYPE_CHECKING:
@@ -24,7 +26,6 @@ if TYPE_CHECKING:
 
 def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
     """Return the verdict of a search."""
-    valid, reason = _judge(space, progress)
     undecided, kept = (
         progress.undecided,
         {case_run.case.seed: case_run.run for case_run in progress.case_runs},
@@ -34,13 +35,11 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         return str(kept[seed]) if kept[seed] else None
 
     return {
-        "valid": valid,
-        "reason": f"{reason} {not_promised(space.system, space.faults)}".rstrip(),
+        **_conclude(space, progress).to_json(not_promised(space.system, space.faults)),
         "system": space.fixed.system,
         "on": space.fixed.on,
         "bugs": list(space.fixed.bugs),
         "first_seed": seed,
-        "runs": len(progress.case_runs),
         "seconds": round(progress.seconds, 1),
         "jobs": progress.most_at_once,
         "violations": [_violation(name, case_runs) for name, case_runs in progress.findings.items()],
@@ -61,25 +60,23 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
             ],
         },
         "coverage": _coverage(space, progress),
-        "interrupted": progress.interrupted,
     }
 
 
-def _judge(space: Space, progress: Progress) -> tuple[bool | str, str]:
-    count, undecided = len(progress.case_runs), progress.undecided
-    runs = f"{count:,} run{'' if count == 1 else 's'}"
-    if failed := sum(bool(case_run.findings) for case_run in progress.case_runs):
-        return False, f"{failed} of {runs} of {space.system.name} had a violation."
-    doubts = doubts_about_runs(
-        count, undecided, interrupted=progress.interrupted, missed_bugs=space.fixed.bugs
-    )
-    if doubt := next(doubts, None):
-        return "unknown", doubt
+def _conclude(space: Space, progress: Progress) -> Summary:
+    tally, doubts = progress.tally, []
+    runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
     if untested := [name for name, times in _fault_counts(space, _valid(progress)).items() if not times]:
         faults = ", ".join(untested)
-        return "unknown", f"No violation in {runs}, but no valid run had {faults}; allow more --time."
-    unknown = f", {len(undecided)} of them inconclusive" if undecided else ""
-    return True, f"No violation in {runs} of {space.system.name}{unknown}."
+        doubts.append(Doubt(f"No violation in {runs}, but no valid run had {faults}; allow more --time."))
+    unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
+    return conclude(
+        tally,
+        passed=f"No violation in {runs} of {space.system.name}{unknown}.",
+        violated=f"{len(tally.findings)} of {runs} of {space.system.name} had a violation.",
+        bugs=space.fixed.bugs,
+        doubts=doubts,
+    )
 
 
 def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:

@@ -1,0 +1,89 @@
+"""The reasons why runs without a violation prove nothing.
+
+They prove nothing if they don't repeat, were cut short, were mostly undecided, or missed a seeded bug. Nor do
+they while runs stay undecided for one cause again and again: a system that is sometimes silent for too long
+looks just like that. A cause that is known to lie outside the system may recur.
+
+A store that refuses every read breaks no property, yet must not pass. One simulated run is too short and too
+rough to show that, so all runs together get the sanity check `operations-completed` of a real one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..judging.rules.attempts import missing_beyond_chance
+from ..verdict import Cause
+from .tally import by_reason
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .tally import Tally
+
+SEEDS_NAMED = 5
+
+
+class Doubt(NamedTuple):
+    """A reason why runs prove nothing: a sentence for the reader, and its cause for programs."""
+
+    sentence: str
+    cause: Cause = Cause.TESTED_TOO_LITTLE
+
+
+def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> Iterator[Doubt]:
+    """Yield the doubts about some runs, the most basic one first.
+
+    `bugs` are the seeded bugs that the runs should have shown, and `unit` is what the command calls a run.
+    """
+    counted = f"{tally.runs} {unit}{'' if tally.runs == 1 else 's'}"
+    yield from _unrepeatable(tally, counted)
+    yield from _unserved(tally, counted)
+    if tally.interrupted or not tally.runs:
+        yield Doubt(f"The search ended early, after {counted}.", Cause.INTERRUPTED)
+    undecided = tally.undecided
+    if undecided and 2 * len(undecided) > tally.runs:
+        commonest = undecided[by_reason(undecided)[0][0]]
+        yield Doubt(
+            f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}", Cause.NOT_DECIDED
+        )
+    if bugs and not tally.findings:
+        yield Doubt(f"The seeded bug {' and '.join(bugs)} was not found in {counted}: search for longer.")
+    recurrences = Counter(cause for why in undecided.values() for cause in why.suspicious)
+    for cause, times in recurrences.most_common(1):
+        if times > 1:
+            example = next(why.reason for why in undecided.values() if cause in why.suspicious)
+            sentence = f"{times:,} of {counted} were inconclusive for one reason, which may hide a bug"
+            yield Doubt(f"{sentence}: {example}", Cause.NOT_DECIDED)
+
+
+def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
+    if tally.divergence:
+        consequence = "they prove nothing" if tally.runs else "nothing was searched"
+        yield Doubt(f"Runs can't be repeated, so {consequence}. {tally.divergence}", Cause.SET_UP)
+    if tally.stuck:
+        why = f"{tally.stuck[:1].upper()}{tally.stuck[1:]}"
+        yield Doubt(f"The search stopped after {counted}. {why}", Cause.INTERRUPTED)
+    if tally.unrepeated:
+        seeds = sorted(tally.unrepeated)[:SEEDS_NAMED]
+        yield Doubt(
+            f"Runs are not deterministic: the violation of seed {', '.join(map(str, seeds))} did not recur "
+            f"when repeated. It was: {tally.unrepeated[seeds[0]]}",
+            Cause.SET_UP,
+        )
+
+
+def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
+    if tally.outcomes and not tally.outcomes["ok"]:
+        yield Doubt(
+            f"In {counted} no operation succeeded, so nothing was tested: {tally.outcomes['fail']} failed, "
+            f"{tally.outcomes['info']} had an unknown outcome. Do the nodes answer?",
+            Cause.DID_NOT_SERVE,
+        )
+    elif never := sorted(missing_beyond_chance(tally.tried, tally.succeeded)):
+        yield Doubt(
+            f"No {' or '.join(never)} succeeded in {sum(tally.tried[f] for f in never):,} tries, so a bug "
+            "could have gone unseen. Let the system serve that, or choose a workload without it.",
+            Cause.DID_NOT_SERVE,
+        )

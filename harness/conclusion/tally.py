@@ -1,0 +1,89 @@
+"""Adds up the results of runs, as far as they bear on whether the runs pass."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple, Self
+
+from ..compat.verdicts import old_causes
+from ..verdict import Cause
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ..store.run_journals import Run
+
+OUTSIDE_THE_SYSTEM = frozenset({Cause.TESTED_TOO_LITTLE, Cause.NOT_DECIDED})
+
+
+class Undecided(NamedTuple):
+    """Why a run decided nothing: for the reader, and as values of `Cause`."""
+
+    reason: str
+    causes: tuple[str, ...]
+
+    @classmethod
+    def of(cls, run: Run) -> Self:
+        return cls(run.reason, run.causes or old_causes(run.reason))
+
+    @property
+    def suspicious(self) -> tuple[str, ...]:
+        """The causes that may hide a bug. A starved machine explains whatever else went wrong."""
+        if Cause.BUSY_MACHINE in self.causes:
+            return ()
+        return tuple(cause for cause in self.causes if cause not in OUTSIDE_THE_SYSTEM)
+
+
+def by_reason(undecided: Mapping[int, Undecided]) -> list[list[int]]:
+    """Group the seeds of undecided runs by their causes. The largest group comes first."""
+    groups: dict[tuple[str, ...], list[int]] = defaultdict(list)
+    for seed, why in sorted(undecided.items()):
+        groups[why.suspicious or why.causes].append(seed)
+    return sorted(groups.values(), key=len, reverse=True)
+
+
+@dataclass(kw_only=True)
+class Tally:
+    """The sums over some runs. Runs are told apart by their seeds."""
+
+    runs: int = 0
+    findings: list[Run] = field(default_factory=list)
+    """The runs with a confirmed violation. The kind of the first check is the last of their `kinds`."""
+    unrepeated: dict[int, str] = field(default_factory=dict)
+    """The violations that did not come back, by seed."""
+    undecided: dict[int, Undecided] = field(default_factory=dict)
+    """The runs that were unknown or could not be carried out, by seed."""
+    outcomes: Counter[str] = field(default_factory=Counter)
+    """The number of operations that ended as ok, fail and info."""
+    tried: Counter[str] = field(default_factory=Counter)
+    """The number of operations of each kind."""
+    succeeded: Counter[str] = field(default_factory=Counter)
+    interrupted: bool = False
+    divergence: str = ""
+    """How the first run differed when it was repeated in another process."""
+    stuck: str = ""
+    """Why the runs were abandoned, if one did not end."""
+
+    @staticmethod
+    def of(runs: Iterable[Run], *, interrupted: bool = False) -> Tally:
+        """Return the sums over these runs."""
+        tally = Tally(interrupted=interrupted)
+        for run in runs:
+            tally.add(run)
+        return tally
+
+    def add(self, run: Run) -> None:
+        """Count a run."""
+        self.runs += 1
+        self.outcomes.update(run.outcomes)
+        for f, (tried, succeeded) in run.functions.items():
+            self.tried[f] += tried
+            self.succeeded[f] += succeeded
+        self.divergence = self.divergence or run.divergence
+        if run.verdict == "invalid":
+            self.findings.append(run)
+        elif not run.repeated:
+            self.unrepeated[run.seed] = run.reason
+        elif run.verdict != "valid":
+            self.undecided[run.seed] = Undecided.of(run)

@@ -1,0 +1,43 @@
+"""The result of a simulated run as a `Run`, which is what searches add up."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from ..store.run_journals import Run
+from ..verdict import causes_of
+
+if TYPE_CHECKING:
+    from ..spec.resolve import Resolved
+    from .check_case import Assessment
+    from .simulate import Outcome
+
+
+def result_of(resolved: Resolved, outcome: Outcome, assessment: Assessment, seed: int) -> Run:
+    """Return the verdict of a run, and how its operations ended. `seed` tells the run from others."""
+    broken = {violation.kind: violation.summary for violation in reversed(assessment.violations)}
+    undecided = [check.reason for check in assessment.checks if check.valid == "unknown"]
+    verdict = "invalid" if broken else "unknown" if undecided else "valid"
+    return Run(
+        system=resolved.system.name,
+        started="",
+        seed=seed,
+        verdict=verdict,
+        reason=" ".join(broken.values() or undecided[:1]),
+        causes=tuple(map(str, causes_of(assessment.checks))) if verdict == "unknown" else (),
+        broken=broken,
+        kinds=tuple(broken),
+        outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
+        functions=functions_of(resolved, outcome),
+    )
+
+
+def functions_of(resolved: Resolved, outcome: Outcome) -> dict[str, tuple[int, int]]:
+    """Return how often each of the workload's functions was tried in a run, and how often it was ok."""
+    if "operations-completed" in resolved.system.skipped_gates:
+        return {}
+    counts = Counter((line.get("f"), line["type"]) for line in outcome.lines)
+    return {
+        f: (counts[f, "invoke"], counts[f, "ok"]) for f in resolved.workload.functions if counts[f, "invoke"]
+    }
