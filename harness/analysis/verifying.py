@@ -192,6 +192,27 @@ def _recorded(run: RunDirectory) -> dict[str, Any]:
     return recorded
 
 
+def certificates_of(run: Path) -> tuple[dict[str, Path], list[str]]:
+    """Return the certificates that a run's verdict rests on, by check, and the checks that have none.
+
+    Raises:
+        UsageError: it is not a run, or has no such certificate.
+    """
+    if not is_run(run):
+        raise UsageError(f"{run} is not a run directory; for a history, name both CERTIFICATE and FILE.")
+    verdict = RunDirectory(run).read("verdict.json")
+    if verdict.get("valid") == "unknown":
+        raise UsageError(f"{run} is UNKNOWN, so it has no verdict to verify; name one of its certificates.")
+    checks = [check for check in verdict.get("checks", ()) if check["valid"] == verdict["valid"]]
+    certificates = {each["checker"]: run / each["certificate"] for each in checks if each.get("certificate")}
+    unproved = [check["checker"] for check in checks if check["checker"] not in certificates]
+    if not certificates:
+        raise UsageError(
+            f"The verdict of {run} has no certificate: the check {', '.join(unproved)} gives none."
+        )
+    return certificates, unproved
+
+
 def read_certificate(path: Path, history: Path) -> dict[str, Any]:
     """Read a certificate that is about this history.
 

@@ -20,6 +20,7 @@ from ..report.bisect import bisection_to_json, render_bisection
 from ..runner.run import interrupts
 from .options import PATH, emit, json_option, store_option, time_option
 from .shrink import Progress, case_to_shrink
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
@@ -48,6 +49,7 @@ def bisect(
     confirm it. Exit code 2 means that the time ran out first.
     """
     path, case, wanted = _failure(failure, store)
+    say_which_code(path)
     with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
         top, trials, suspects = tree.top, RevisionRuns(tree, moved), commits_between(tree.top, good, bad)
         answer = Bisection(trials, suspects, {*wanted}, seconds, interrupted, shown.revisions).find()

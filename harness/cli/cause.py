@@ -13,6 +13,7 @@ from ..report import simulated_failure as explain
 from ..report.output_files import write_text
 from .options import emit
 from .shrink import Progress, case_to_shrink
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,6 +32,7 @@ def explain_simulated(
     """
     mode = "--cause" if cause else "--lines or a replay file"
     _refuse_others(ALLOWED if cause else ALLOWED - {"witness"} | {"lines"}, mode)
+    say_which_code(file)
     case = case_to_shrink(file)
     try:
         with Progress() as shown:

@@ -126,6 +126,10 @@ def answer(
     from ..analysis.pipeline import check_source  # noqa: PLC0415  keeps --help fast
 
     path, verdict = _opened(path), None
+    if path.is_dir():
+        from .which_code import say_which_code  # noqa: PLC0415  a history file has none
+
+        say_which_code(path, as_it_was=True)
     try:
         written.refuse_mistakes([path])
         verdict = written.named_in(check_source(path, asked, telling))

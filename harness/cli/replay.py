@@ -44,6 +44,7 @@ from .options import (
 )
 from .run import show_run
 from .shrink import Progress, hand_over
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -97,6 +98,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
         others = (*in_simulation, "output", *REPLAY_FILE_OPTIONS)
         _no_options(options, others, "is not for a witness of `splitbrain sql`")
         return replay_witness(directory, store, json_output=json_output)
+    say_which_code(directory.path if is_run(directory.path) else run)
     if is_run(directory.path):
         if options["search"]:
             _no_options(options, ("bugs", "fixed", "system", "revision"), "is for replay files")
@@ -210,7 +212,8 @@ def _run_again(
             f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
             f"`splitbrain replay {directory.path} --on sim --search` looks for one like it."
         )
-    verdict, again = show_run(prepare_again(spec, record.require), store, json_output=json_output)
+    prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
+    verdict, again = show_run(prepared, store, json_output=json_output)
     if is_simulated(record.spec.on):
         one, other = record.outcome, read_record(again).outcome
         same = one is not None and other is not None and one.trace == other.trace

@@ -20,6 +20,7 @@ from ..store.recognise import is_run
 from .check_options import check_options
 from .help import OptionsByTopic
 from .options import PATH, emit
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -61,6 +62,7 @@ def report(
         raise UsageError("--kind is for --issue; the page shows every violation.")
     code = VALID
     for run in runs:
+        say_which_code(run, as_it_was=True)
         try:
             is_history = not is_run(run) and (run.is_file() or (run.is_dir() and holds_history(run)))
             path, verdict = (

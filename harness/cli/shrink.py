@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import sys
 from typing import TYPE_CHECKING, Any, Self
 
@@ -19,10 +20,12 @@ from ..shrink.shrinker import shrink as make_small
 from ..spec.record import RUN, read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
+from ..store.recognise import RUN_SUFFIX
 from ..support.terminal import overwrite_line
 from ..support.typed_json import to_json
 from .options import PATH, emit, json_option, time_option
 from .shrink_real import shrink_real
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -47,7 +50,8 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     A run of servers or Maelstrom programs is repeated with fewer and shorter faults. The result is the
     smallest plan that still fails, and how often it does.
     """
-    run = without_latest(run)
+    run = without_latest(run.parent if run.name == RUN else run)
+    say_which_code(run)
     spec = read_record(RunDirectory(run)).spec if is_run(run) else None
     if spec and not is_simulated(spec.on) and can(resolve(spec).system, FOREIGN):
         return shrink_real(RunDirectory(run), options, json_output=json_output)
@@ -93,6 +97,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
     """Write and print the result of shrinking, and return the exit code."""
     replayed, told = write_failure(shrunk.case, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
+    run, command = output.with_suffix(RUN_SUFFIX), shlex.join(["splitbrain", "replay", str(output)])
     how = "nothing simpler fails" if shrunk.complete else "stopped early, so a smaller one may exist"
     summary = f"{summarise(shrunk.before, shrunk.after)} ({shrunk.runs} runs; {how})"
     click.echo(summary, err=True)
@@ -105,11 +110,12 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
             "runs": shrunk.runs,
             "complete": shrunk.complete,
             "files": [str(path) for path in written],
-            "replay": f"splitbrain replay {output}",
+            "run": str(run),
+            "replay": command,
         }
         emit(json.dumps(document))
     else:
-        emit(f"{told}\nstory:   {written[1]}\ndiagram: {written[2]}\nrepeat:  splitbrain replay {output}")
+        emit(f"{told}\nstory:   {written[1]}\ndiagram: {written[2]}\nrun:     {run}\nrepeat:  {command}")
     return INVALID
 
 

@@ -1,9 +1,9 @@
-"""`splitbrain verify CERTIFICATE FILE`: re-check a verdict's proof independently."""
+"""`splitbrain verify RUN` or `verify CERTIFICATE FILE`: re-check a verdict's proof independently."""
 
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -13,10 +13,15 @@ from .options import BUDGET, PATH, emit, json_option
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from splitbrain.checkers.verifier import Verification
+
+EXIT_CODES = {False: INVALID, "unknown": UNKNOWN, True: VALID}
+"""By whether a certificate holds, the worst first."""
+
 
 @click.command()
-@click.argument("certificate", type=PATH)
-@click.argument("file", metavar="FILE|RUN", type=PATH)
+@click.argument("certificate", metavar="[CERTIFICATE]", type=PATH)
+@click.argument("file", metavar="FILE|RUN", type=PATH, required=False)
 @json_option
 @click.option(
     "--timeout",
@@ -32,31 +37,37 @@ if TYPE_CHECKING:
     " [default: 1000 more than the history takes].",
 )
 def verify(
-    certificate: Path, file: Path, *, json_output: bool, timeout: float | None, max_memory: int | None
+    certificate: Path, file: Path | None, *, json_output: bool, timeout: float | None, max_memory: int | None
 ) -> int:
     """Check the proof in CERTIFICATE against the history FILE or the RUN directory that it is about.
 
-    The answer names what the certificate assumes, such as the model. For a RUN this must be what the run was
-    checked with.
+    A RUN alone has all certificates checked that its verdict rests on. The answer names what a certificate
+    assumes, such as the model. For a RUN this must be what the run was checked with.
 
     Exit 0: the certificate holds, so its verdict stands. 1: it does not. 2: this could not be decided within
     the time or the memory.
     """
     from ..analysis import verifying  # noqa: PLC0415  keeps --help fast
+    from ..report.verification import render_of_run, render_verification  # noqa: PLC0415  as above
 
-    proof = verifying.read_certificate(certificate, file)
-    found = verifying.verify(proof, file, timeout=timeout, max_memory=max_memory)
+    def check(path: Path, history: Path) -> tuple[Verification, dict[str, Any]]:
+        proof = verifying.read_certificate(path, history)
+        found = verifying.verify(proof, history, timeout=timeout, max_memory=max_memory)
+        assumed = {name: proof[name] for name in verifying.ASSUMPTIONS if name in proof}
+        told = {name: getattr(found, name) for name in ("holds", "reason", "checked")}
+        return found, {**told, "kind": proof["kind"], "assumed": assumed}
+
+    if file is not None:
+        found, document = check(certificate, file)
+        emit(json.dumps(document) if json_output else render_verification(found, file))
+        return EXIT_CODES[found.holds]
+    run = certificate
+    certificates, unproved = verifying.certificates_of(run)
+    checked = {name: check(path, run) for name, path in certificates.items()}
+    holds = min((found.holds for found, _ in checked.values()), key=list(EXIT_CODES).index)
     if json_output:
-        document = {
-            "holds": found.holds,
-            "reason": found.reason,
-            "checked": found.checked,
-            "kind": proof["kind"],
-            "assumed": {name: proof[name] for name in verifying.ASSUMPTIONS if name in proof},
-        }
-        emit(json.dumps(document))
+        documents = {name: document for name, (_, document) in checked.items()}
+        emit(json.dumps({"holds": holds, "certificates": documents, "without_certificate": unproved}))
     else:
-        from ..report.verification import render_verification  # noqa: PLC0415  as above
-
-        emit(render_verification(found, file))
-    return VALID if found.holds is True else INVALID if found.holds is False else UNKNOWN
+        emit(render_of_run({name: found for name, (found, _) in checked.items()}, unproved, run))
+    return EXIT_CODES[holds]

@@ -33,7 +33,6 @@ from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
-from ..spec.run_code import find_code
 from ..spec.run_spec import is_quick, settled_at
 from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
@@ -78,8 +77,8 @@ def judge(
         UsageError: the directory is not of a run, or its files can't be read.
         MemoryLimitError: its history does not fit into `max_memory_mb`.
     """
-    record = read_record(directory)
-    spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
+    record = read_record(directory, as_it_was=True)
+    spec = record.spec
     try:
         resolved = resolve(spec)
     except UsageError as error:

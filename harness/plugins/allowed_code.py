@@ -40,6 +40,9 @@ REMEMBERED = "allowed-code"
 
 OPTION = "--allow"
 
+CODE = "code"
+"""The folder of a run with the copies of the user's files."""
+
 NAME_SYSTEMS = ("run", "explore", "ci", "maelstrom")
 """The subcommands that take their system from the command line, but see `systems_come_from_a_file`."""
 
@@ -100,9 +103,10 @@ class Guard:
         beside = named_by is not None and self._is_named(named_by) and file.is_relative_to(named_by.parent)
         if not named and not beside:
             if not digests or not digests.keys() <= self._remembered:
+                whose = "is a run's copy of" if run_with_copy(file) else "holds"
                 raise UsageError(
-                    f"{file} holds code that you did not name on the command line, and that was never "
-                    f"allowed on this machine; read it, and if you trust it add {OPTION} {root}."
+                    f"{file} {whose} code that you did not name on the command line, and that was never "
+                    f"allowed on this machine; read it, and if you trust it add {_option_for(root)}."
                 )
             _ignore_compiled_files()
             return
@@ -121,7 +125,7 @@ class Guard:
         if not self.names_system and not self._is_named(real):
             raise UsageError(
                 f"`{shlex.join([str(file), *arguments])}` is a program that you did not name on the command "
-                f"line, and that was never allowed on this machine; if you trust it add {OPTION} {file}."
+                f"line, and that was never allowed on this machine; if you trust it add {_option_for(file)}."
             )
         self._remember({key: real})
 
@@ -132,7 +136,7 @@ class Guard:
             if not self._is_named(adapter.resolve()) and not self._is_named(file.resolve()):
                 raise UsageError(
                     f"{file}, which {adapter.name} uses, has changed or was never allowed on this machine; "
-                    f"read it, and if you trust it add {OPTION} {adapter}."
+                    f"read it, and if you trust it add {_option_for(adapter)}."
                 )
         self._remember(new)
 
@@ -173,6 +177,18 @@ class Guard:
 
     def _is_named(self, path: Path) -> bool:
         return _holds(self._named, path)
+
+
+def run_with_copy(file: Path) -> Path | None:
+    """Return the run among whose copies of code a file lies, if it is such a copy."""
+    folders = (each.parent for each in (file, *file.parents) if each.name == CODE)
+    return next((each for each in folders if os.path.isfile(each / "run.json")), None)  # noqa: PTH113  it never raises
+
+
+def _option_for(path: Path) -> str:
+    """Return the option that allows a file. For a run's copy it allows the others too, which it may need."""
+    run = run_with_copy(path)
+    return f"{OPTION} {shlex.quote(str(path if run is None else run / CODE))}"
 
 
 def _build_key(build: str) -> str:

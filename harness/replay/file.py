@@ -13,7 +13,8 @@ violation, a summary, and the digest of the trace, which shows whether the code 
 (`scenario.py`).
 
 File references ("../mine.py:Class") are relative to the replay file's folder, so that both can be committed
-together. Each operation, fault and override is on its own line, for readable diffs.
+together. If the file has a run, that run's copy of the code stands in for them (`spec/find_code.py`). Each
+operation, fault and override is on its own line, for readable diffs.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from __future__ import annotations
 import json
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -29,13 +30,13 @@ from msgspec.structs import replace
 from .. import __version__
 from ..compat.replays import current_replay
 from ..errors import UsageError
-from ..plugins.source_files import is_path
+from ..spec.find_code import FoundCode, locate_code
+from ..spec.find_code import with_references as with_references  # noqa: PLC0414  it was released here
+from ..spec.run_code import stored_code
 from ..spec.run_spec import RunSpec
+from ..store.recognise import run_of_replay
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 from .scenario import ScenarioEvent
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 FORMAT = "splitbrain-replay"
 MAX_LINE_CHARS = 110
@@ -84,11 +85,18 @@ def read_replay(path: Path) -> Replay:
     Raises:
         UsageError: it can't be read, or it is of a newer version; the sentence names file and field.
     """
+    return read_with_code(path)[0]
+
+
+def read_with_code(path: Path) -> tuple[Replay, FoundCode]:
+    """Read a replay file, and say where its code was found. Raises as `read_replay` does."""
     document = load_json(path, "The replay file")
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise UsageError(f"{path} is not a replay file: its `format` is not {FORMAT!r}.")
     replayed = from_json(Replay, current_replay(document, path), str(path))
-    return replace(replayed, case=located(replayed.case, path.absolute().parent))
+    run, folder = run_of_replay(path), path.absolute().parent
+    found = locate_code(replayed.case, stored_code(run) if run else (), run or folder, beside=folder)
+    return replace(replayed, case=found.spec), found
 
 
 def portable(case: RunSpec, folder: Path) -> RunSpec:
@@ -100,28 +108,7 @@ def portable(case: RunSpec, folder: Path) -> RunSpec:
 
 def located(case: RunSpec, folder: Path) -> RunSpec:
     """Return a case from a replay file in that folder with its references to files absolute."""
-    return with_references(case, lambda file: str(_find(file, folder)))
-
-
-def _find(file: str, folder: Path) -> Path:
-    """Return where a file of code is: beside the replay file, or, if that was moved, in a folder above it."""
-    path = (folder / file).resolve()
-    parts = [part for part in Path(file).parts if part != ".."]
-    above = (place.joinpath(*parts[at:]) for place in (folder, *folder.parents) for at in range(len(parts)))
-    return path if path.is_file() else next(filter(Path.is_file, above), path)
-
-
-def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
-    """Return the case with `moved` applied to each file that it references."""
-
-    def reference(name: str) -> str:
-        file, _, attribute = name.rpartition(":")
-        if not is_path(file):
-            return name
-        place = moved(file)
-        return f"{place if is_path(place) else f'./{place}'}:{attribute}"
-
-    return case.renamed(reference)
+    return locate_code(case, (), folder, beside=folder).spec
 
 
 def pretty(document: Any, indent: int = 0, name: str = "") -> str:

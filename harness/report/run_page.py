@@ -27,7 +27,6 @@ from ..servers.adapter import LEADERS
 from ..spec.members import as_typed
 from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
-from ..spec.run_code import find_code
 from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness
 from ..verdict import GATES
@@ -110,8 +109,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     """
     if is_sql_witness(directory.path):
         return render_witness_page(directory, verdict)
-    record = read_record(directory)
-    spec = find_code(record.spec, record.code, directory.path, as_it_was=True)
+    record = read_record(directory, as_it_was=True)
+    spec = record.spec
     try:
         resolved: Resolved | None = resolve(spec)
     except UsageError as error:

@@ -1,25 +1,31 @@
-"""The two explanations of a simulated failure, each as text and as plain data."""
+"""The two explanations of a simulated failure, each as text and as plain data; and its files."""
 
 from __future__ import annotations
 
 import shlex
+import tempfile
+from datetime import UTC, datetime
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..diagnosis.cause.locate import SECONDS, locate
+from ..diagnosis.cause.locate import SECONDS, locate, trace_lines
 from ..diagnosis.cause.search import DEFAULT_TIME, find_cause
+from ..errors import UsageError, writing
 from ..replay.file import Replay, write_replay
 from ..replay.replay import record, repeat
+from ..simulation.stored_run import keep_case
+from ..store.directory import place_run
+from ..store.recognise import REPLAY, RUN_SUFFIX
 from ..support.typed_json import replace_file
 from ..verdict import conclude
 from .cause import cause_to_json, render_cause
 from .cause_page import render_cause_page
-from .narrative.render import render_narrative
-from .source_lines import located_to_json, render_located
+from .source_lines import located_to_json, render_located, story_of_run
 from .spacetime.diagram import render_lamport
+from .stored_story import STORY, write_story
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
     from ..spec.run_spec import RunSpec
 
@@ -52,11 +58,26 @@ def by_cause(
 
 
 def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:
-    """Write a case as a replay file, with its story and its diagram beside it; return the first two."""
-    replayed = record(case)
+    """Write a failing case as a replay file, and return that and its story.
+
+    Beside it go the story, the diagram, and a run directory with all of these and a copy of the code.
+
+    Raises:
+        UsageError: they can't be written.
+    """
+    replayed, run = record(case), path.with_suffix(RUN_SUFFIX)
+    if run == path or (run.exists() and not (run / STORY).is_file()):
+        raise UsageError(f"{run} is in the way of the run that goes with {path}; choose another name.")
     write_replay(path, replayed)
     again = repeat(replayed)
-    story = render_narrative(again.case, again.outcome, again.assessment)
-    replace_file(path.with_suffix(".txt"), story)
-    replace_file(path.with_suffix(".svg"), render_lamport(again.case, again.outcome, again.assessment))
-    return replayed, story
+    story = story_of_run(trace_lines(again.case))
+    diagram = render_lamport(again.case, again.outcome, again.assessment)
+    replace_file(path.with_suffix(".txt"), story.text)
+    replace_file(path.with_suffix(".svg"), diagram)
+    with writing(run), tempfile.TemporaryDirectory(prefix=".shrunk-", dir=path.parent) as store:
+        _, kept = keep_case(replayed.case, Path(store), datetime.now(UTC))
+        write_story(kept.path, story)
+        replace_file(kept.path / "story.svg", diagram)
+        place_run(kept, run)
+    write_replay(run / REPLAY, replayed)  # its references are relative to where it lies
+    return replayed, story.text

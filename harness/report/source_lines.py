@@ -15,6 +15,7 @@ from .narrative.messages import seconds
 from .narrative.operations import answering
 from .narrative.phrases import say_note
 from .narrative.render import render_narrative
+from .stored_story import Handled, Story
 from .text import DEFAULT_WIDTH, plural, printable, shorten, wrap
 
 if TYPE_CHECKING:
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
 
 MAX_EVENTS = 6
 MAX_PLACES = 5
+BRIEF_LINES, BRIEF_EVENTS = 36, 4
+"""The size of a brief story. With the commands that follow it, that is about forty lines."""
+LINES_BEFORE, LINES_AFTER = 8, 2
+"""Source lines that are kept around an event's. The condition that let it happen stands above it."""
 
 
 class Deciding(NamedTuple):
@@ -42,6 +47,34 @@ def render_located(located: Located, *, width: int = DEFAULT_WIDTH) -> str:
         return f"{story}\nNo line can be named: the nodes ran no Python code of their own.\n"
     parts = [_events(deciding(located), width), _places(located, width)]
     return "\n".join([story, *("\n".join([*lines, ""]) for lines in parts if lines)])
+
+
+def story_of_run(located: Located) -> Story:
+    """Return what a run keeps of its story."""
+    run, events = (located.case, located.outcome, located.assessment), deciding(located)
+    handlers = _events(events[-BRIEF_EVENTS:], DEFAULT_WIDTH)
+    brief = render_narrative(*run, height=BRIEF_LINES - len(handlers) - 1)
+    return Story(
+        text=render_narrative(*run),
+        brief="\n".join([brief, *handlers]).rstrip(),
+        events=tuple(
+            Handled(
+                time=each.time / SECOND,
+                text=each.text,
+                place=in_words(each.origin),
+                line=each.origin.line,
+                source=_source_around(each.origin),
+            )
+            for each in events
+        ),
+    )
+
+
+def _source_around(origin: Origin) -> tuple[tuple[int, str], ...]:
+    first = max(origin.code.co_firstlineno, origin.line - LINES_BEFORE)
+    last = max((line for _, _, line in origin.code.co_lines() if line), default=origin.line)
+    numbers = range(first, min(last, origin.line + LINES_AFTER) + 1)
+    return tuple((number, linecache.getline(origin.code.co_filename, number).rstrip()) for number in numbers)
 
 
 def located_to_json(located: Located) -> dict[str, Any]:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from .text import GAP, terminal_width, wrap
 from .verdict import coloured, command_line, joined
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.checkers.verifier import Verification
@@ -25,3 +27,13 @@ def render_verification(found: Verification, history: Path) -> str:
         lines += wrap("The certificate is refused, which says nothing about the history.", width, GAP)
         commands = [command_line("next", "check", history)]
     return joined([lines, commands])
+
+
+def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], run: Path) -> str:
+    """Return the answer for each certificate of a run, by its check, and name the checks that have none."""
+    answers = [
+        [render_verification(replace(each, reason=f"{name}: {each.reason}"), run)]
+        for name, each in found.items()
+    ]
+    rest = f"Not verified, since there is no certificate: {', '.join(unproved)}."
+    return joined([*answers, wrap(rest, terminal_width()) if unproved else []])

@@ -85,6 +85,8 @@ class Prepared:
     """The files beside an adapter of servers that the run uses."""
     asked_faults: tuple[str, ...] = ()
     """The faults as they were named. An aim, as in `kill@worker`, is only a list of targets in the plan."""
+    repeats: str = ""
+    """The run or replay file that it is a replay of."""
 
 
 def prepare(options: RunOptions) -> Prepared:

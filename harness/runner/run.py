@@ -96,6 +96,8 @@ def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[Ru
     code = copy_code(prepared.resolved, directory.path, prepared.programs)
     record = RunRecord(
         started=started.isoformat(timespec="seconds"),
+        name=system.name,
+        repeats=prepared.repeats,
         spec=prepared.spec,
         model=prepared.model,
         initial=prepared.resolved.workload.initial,

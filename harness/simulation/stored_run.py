@@ -23,6 +23,7 @@ from ..runner.run import begin_record, first_crash, interrupts
 from ..spec.reach import Reach
 from ..spec.record import Outcome as RunOutcome
 from ..spec.record import RunRecord, finish
+from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, Divergence, compare_traces
 from .programs import check_simulable_programs, with_hash_seed
@@ -40,9 +41,6 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
-
-REPLAY = "replay.json"
-"""The replay file in the run directory of a simulated run that was drawn."""
 
 USUAL = Environment(
     Network(latency=300_000, spread=1_200_000, tail=0.01, tail_latency=8_000_000),
@@ -84,17 +82,25 @@ def execute_simulated(
 
         divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], here=here)
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
-    return _keep(directory, written, outcomes[0], stopped, divergence), directory
+    verdict = _keep(directory, written, outcomes[0], stopped, divergence)
+    if verdict.valid is False and divergence is None:
+        write_replay(directory.path / REPLAY, recorded(case)[0])
+    return verdict, directory
 
 
-def keep_case(case: RunSpec, store: Path, started: datetime) -> tuple[Verdict, RunDirectory]:
+def keep_case(
+    case: RunSpec, store: Path, started: datetime, *, repeats: str = ""
+) -> tuple[Verdict, RunDirectory]:
     """Simulate a drawn case once more, and keep it as a run directory with a replay file in it.
+
+    `repeats` is the run or replay file that the case is from, if it is from one.
 
     Raises:
         UsageError: the store can't be written.
     """
     replayed, outcome = recorded(case)
-    directory, written = begin_record(prepare_again(replayed.case), store, started)
+    prepared = dataclasses.replace(prepare_again(replayed.case), repeats=repeats)
+    directory, written = begin_record(prepared, store, started)
     write_replay(directory.path / REPLAY, replayed)
     return _keep(directory, written, outcome), directory
 

@@ -14,7 +14,9 @@ import json
 import platform
 import time
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Literal
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Literal
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -28,17 +30,15 @@ from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..faults.occurrence import FaultRecord
+from ..plugins.registry import PLAIN
 from ..store.directory import RECORD_VERSION, RunDirectory
 from ..store.recognise import is_sql_witness
 from ..support.typed_json import Count, from_json, load_json, to_json
 from .ending import Ending
+from .find_code import find_code
 from .reach import Reach
-from .run_code import SourceFile, changed_code, changed_modules, find_code
+from .run_code import SourceFile, changed_code, changed_modules
 from .run_spec import RunSpec
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
 
 RUN = "run.json"
 
@@ -121,6 +121,10 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     python: str = platform.python_version()
     platform: str = platform.platform()
     started: str
+    name: str = ""
+    """The name of the system. `system_name` also knows it for the runs of earlier releases."""
+    repeats: str = ""
+    """The run or replay file that it is a replay of. A replay does not make a failure more frequent."""
     spec: RunSpec
     model: str
     """The data type by which the history is judged, and what each key holds at first (`initial`)."""
@@ -145,12 +149,20 @@ def write_record(directory: RunDirectory, record: RunRecord) -> None:
     directory.write(RUN, {**document, "digest": _digest(document)})
 
 
-def read_record(directory: RunDirectory) -> RunRecord:
-    """Read a run's record. Classes come from the current source files, or the run's copies if those are gone.
+def read_record(directory: RunDirectory, *, as_it_was: bool = False) -> RunRecord:
+    """Read a run's record, with references to the working copy of its code or else to its own (`find_code`).
+
+    With `as_it_was`, a working copy that has changed is passed over.
 
     Raises:
         UsageError: it is missing, damaged, edited or of another version. The message names the field.
     """
+    record = stored_record(directory)
+    return replace(record, spec=find_code(record.spec, record.code, directory.path, as_it_was=as_it_was))
+
+
+def stored_record(directory: RunDirectory) -> RunRecord:
+    """Read a run's record, with references as they were written. Raises as `read_record` does."""
     path = directory.path / RUN
     if is_old_run(directory.path):
         return from_json(RunRecord, directory.read(RUN), str(directory.path))
@@ -171,7 +183,19 @@ def read_record(directory: RunDirectory) -> RunRecord:
         raise UsageError(
             f"{path} was changed after the run, so nothing in it can be relied on; restore the original."
         )
-    return replace(record, spec=find_code(record.spec, record.code, directory.path))
+    return record
+
+
+def system_name(directory: RunDirectory, record: RunRecord) -> str:
+    """Return the name of a run's system, wherever the run lies now, and without loading any code."""
+    if record.name:
+        return record.name
+    if PLAIN.fullmatch(record.spec.system):
+        return record.spec.system
+    stored_at = directory.path.resolve()
+    with suppress(UsageError):  # an older run was first judged in STORE/SYSTEM/RUN
+        stored_at = Path(str(directory.read("verdict.json").get("run") or stored_at))
+    return stored_at.parent.parent.name if stored_at.name.startswith("shrunk-") else stored_at.parent.name
 
 
 def _digest(document: dict[str, Any]) -> str:

@@ -1,23 +1,30 @@
 """Copies the user's code into the run directory, so that the run can be judged anywhere.
 
 The copies in the folder `code` keep their relative layout, since a class may refer to another by a relative
-path. A run is judged with the code that it ran with, and repeated with the current code. If that is gone, as
-on another machine, the copies are used.
+path. `find_code.py` decides when they are used.
 """
 
 from __future__ import annotations
 
-import importlib.util
 import os
 import shutil
 import stat
+import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
+from msgspec.structs import replace
 
-from ..plugins.allowed_code import code_files, digest
+from ..errors import UsageError
+from ..plugins.allowed_code import CODE as CODE  # noqa: PLC0414  it was released here
+from ..plugins.allowed_code import code_files, digest, run_with_copy
 from ..plugins.source_files import is_ours, is_path, roots_of, source_of
+from ..servers.local_files import files_beside
+from ..store.directory import RunDirectory
+from ..support.typed_json import from_json
+from .find_code import find_code as find_code  # noqa: PLC0414  it was released here
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,7 +32,8 @@ if TYPE_CHECKING:
     from .resolve import Resolved
     from .run_spec import RunSpec
 
-CODE = "code"
+INSTALLED = ("/usr/bin", "/bin", f"{sys.prefix}/bin", f"{sys.base_prefix}/bin")
+"""An executable in one of these folders is an interpreter, and not the program under test."""
 MAX_PROGRAM_BYTES = 32 << 20
 """The size limit of a copied program, in bytes. A campaign keeps up to a hundred runs of each finding."""
 
@@ -38,6 +46,9 @@ class SourceFile(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
     sha256: str
     program: bool = False
     """Whether only servers use it, so that the run can be judged without it."""
+    relative: str = ""
+    """The original's path from the folder in which the command ran, if it lay below that."""
+    executable: bool = False
 
 
 def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()) -> tuple[SourceFile, ...]:
@@ -46,21 +57,61 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
     classes = [resolved.system, *resolved.classes.values(), resolved.workload, *map(type, parts)]
     files = {Path(source_of(each)).resolve() for each in classes if not is_ours(each)}
     roots = sorted({root for file in files if file.is_file() for root in roots_of(file)})
-    if not roots:
-        return ()
     loaded = {file for root in roots for file in code_files(root)}
-    kept = {each for each in programs if _may_be_copied(each, Path(source_of(resolved.system)))}
-    base = os.path.commonpath([each.parent for each in (*roots, *kept)])
+    adapter = Path(source_of(resolved.system))
+    kept = {each for each in programs if _may_be_copied(each, adapter)} | _programs_of_nodes(resolved)
+    if not roots and not _executable(resolved):
+        return ()
+    base = os.path.commonpath([each.parent for each in (*roots, *kept)] or ["/"])
     copied = []
     for file in sorted(loaded | kept):
-        path = file.relative_to(base)
+        path, mode = file.relative_to(base), file.stat().st_mode
         copy = directory / CODE / path
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, copy)
-        if file in kept:
-            copy.chmod(file.stat().st_mode & 0o777 | 0o600)
-        copied.append(SourceFile(path.as_posix(), str(file), digest(copy), program=file not in loaded))
-    return tuple(copied)
+        is_executable = bool(mode & stat.S_IXUSR)
+        if file in kept or is_executable:
+            copy.chmod(mode & 0o777 | 0o600)
+        relative = file.relative_to(Path.cwd()).as_posix() if file.is_relative_to(Path.cwd()) else ""
+        copied.append(
+            SourceFile(path.as_posix(), str(file), digest(copy), file not in loaded, relative, is_executable)
+        )
+    return _with_first_originals(copied)
+
+
+def stored_code(directory: Path) -> tuple[SourceFile, ...]:
+    """Return the files that a run has copies of, or none if its record can't be read."""
+    with suppress(UsageError):
+        return from_json(tuple[SourceFile, ...], RunDirectory(directory).read("run.json").get("code", ()), "")
+    return ()
+
+
+def _with_first_originals(code: Sequence[SourceFile]) -> tuple[SourceFile, ...]:
+    """Where a run was made from another run's copies, name their originals, to find a working copy by."""
+    runs = {run for file in code if (run := run_with_copy(Path(file.original)))}
+    first = {str(run / CODE / file.path): file for run in runs for file in stored_code(run)}
+    return tuple(
+        replace(file, original=source.original, relative=source.relative)
+        if (source := first.get(file.original))
+        else file
+        for file in code
+    )
+
+
+def _executable(resolved: Resolved) -> Path | None:
+    """Return the program, if the system was named by the path of one. Its class is then ours."""
+    path = getattr(resolved.system, "path", None) if is_ours(resolved.system) else None
+    return path if isinstance(path, Path) and not any(map(path.is_relative_to, INSTALLED)) else None
+
+
+def _programs_of_nodes(resolved: Resolved) -> set[Path]:
+    """Return the programs that the nodes run, if they lie beside the system, with what they import."""
+    owner = _executable(resolved) or (None if is_ours(resolved.system) else Path(source_of(resolved.system)))
+    if owner is None:
+        return set()
+    commands = (getattr(node, "command", None) for node in resolved.classes.values())
+    words = [str(word) for command in commands if isinstance(command, tuple | list) for word in command]
+    return {file for file in files_beside([owner.absolute()], words) if _may_be_copied(file, owner)}
 
 
 def _may_be_copied(program: Path, adapter: Path) -> bool:
@@ -68,30 +119,6 @@ def _may_be_copied(program: Path, adapter: Path) -> bool:
     status = program.stat()
     private = adapter.is_file() and adapter.stat().st_mode & ~status.st_mode & stat.S_IROTH
     return status.st_size <= MAX_PROGRAM_BYTES and not private
-
-
-def find_code(
-    spec: RunSpec, code: Sequence[SourceFile], directory: Path, *, as_it_was: bool = False
-) -> RunSpec:
-    """Return the specification with its file references redirected to files that exist.
-
-    With `as_it_was`, the copy is also used if the original has changed.
-    """
-    if all(_is_there(each, as_it_was=as_it_was) for each in code):
-        return spec
-    copies = {each.original: directory.resolve() / CODE / each.path for each in code}
-
-    def found(name: str) -> str:
-        place, colon, attribute = name.rpartition(":")
-        if not colon:
-            return name
-        if is_path(place):
-            copy = copies.get(place) or copies.get(f"{place}/__init__.py")
-        else:
-            copy = _module_copy(place, copies)
-        return name if copy is None else f"{copy}:{attribute}"
-
-    return spec.renamed(found)
 
 
 def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
@@ -115,21 +142,12 @@ def changed_modules(spec: RunSpec, code: Sequence[SourceFile]) -> list[str]:
     return [
         f"{each.original} was changed since the run, and is imported instead of the run's copy"
         for each in code
-        if Path(each.original).is_file() and not _is_there(each, as_it_was=True)
+        if os.path.isfile(each.original) and not each.program and _differs(each)  # noqa: PTH113  it never raises
     ]
 
 
-def _is_there(each: SourceFile, *, as_it_was: bool) -> bool:
-    original = Path(each.original)
+def _differs(file: SourceFile) -> bool:
     try:
-        return original.is_file() and (each.program or not as_it_was or digest(original) == each.sha256)
+        return digest(Path(file.original)) != file.sha256
     except OSError:
-        return False  # it may be in another user's home
-
-
-def _module_copy(module: str, copies: dict[str, Path]) -> Path | None:
-    """Return the copy of a module that was found by its name, if it can't be found here."""
-    if importlib.util.find_spec(module.partition(".")[0]) is not None:
-        return None
-    ends = [f"/{module.replace('.', '/')}{end}" for end in (".py", "/__init__.py")]
-    return next((copy for original, copy in copies.items() if original.endswith(tuple(ends))), None)
+        return True

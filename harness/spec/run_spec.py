@@ -149,11 +149,21 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
             }
         )
 
+    @property
+    def references(self) -> tuple[str, ...]:
+        """The names that may refer to a file, that of the system first."""
+        return (self.system, self.workload, *self.promises, *(entry.fault for entry in self.plan.faults))
+
     def renamed(self, rename: Callable[[str], str]) -> RunSpec:
         """Return the run with each name that may refer to a file changed."""
         faults = tuple(replace(entry, fault=rename(entry.fault)) for entry in self.plan.faults)
-        plan = replace(self.plan, faults=faults)
-        return replace(self, system=rename(self.system), workload=rename(self.workload), plan=plan)
+        return replace(
+            self,
+            system=rename(self.system),
+            workload=rename(self.workload),
+            promises=tuple(map(rename, self.promises)),
+            plan=replace(self.plan, faults=faults),
+        )
 
     def members_of(self, system: type[System]) -> tuple[Member, ...]:
         """Return the members with their settings.

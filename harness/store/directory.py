@@ -6,6 +6,7 @@ STORE/SYSTEM/2026-11-21T02-03-04-SEED/
     history.jsonl  operations and faults, one line each, as they happened
     faults.jsonl   what the nemesis intended, did and observed
     verdict.json   the verdict
+    replay.json    a failing simulated run as a regression test (`replay/file.py`)
     certificates/  one file for each checker that gave one
     nodes/N/       each node's log, notes and data
 """
@@ -15,6 +16,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import shlex
 import shutil
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -150,18 +152,27 @@ def move_run(directory: RunDirectory, store: Path, name: str) -> RunDirectory:
         UsageError: the store can't be written.
     """
     base = store / directory.path.parent.name
-    target = base / name
+    moved = place_run(directory, base / name)
+    _point_latest(base, moved.path)
+    return moved
+
+
+def place_run(directory: RunDirectory, target: Path) -> RunDirectory:
+    """Move a finished run to a path on its file system, in place of the run that is there.
+
+    Raises:
+        UsageError: that can't be written.
+    """
     if (directory.path / "verdict.json").is_file():
         verdict = directory.read("verdict.json")
-        for key in ("run", "replay"):  # they name the run by its path
+        for key, written in (("run", str), ("replay", shlex.quote)):  # they name the run by its path
             if verdict.get(key):
-                verdict[key] = verdict[key].replace(str(directory.path), str(target))
+                verdict[key] = verdict[key].replace(written(str(directory.path)), written(str(target)))
         directory.write("verdict.json", verdict)
     with writing(f"The run {target}"):
-        base.mkdir(parents=True, exist_ok=True)
+        target.parent.mkdir(parents=True, exist_ok=True)
         shutil.rmtree(target, ignore_errors=True)
         directory.path.rename(target)
-    _point_latest(base, target)
     return RunDirectory(target)
 
 

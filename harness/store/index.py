@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
 from .directory import RunDirectory, is_run
+from .recognise import RUN_SUFFIX
 from .rows import MEASURED, row_of
 from .run_journals import TABLES, read_journals
 
@@ -162,7 +163,7 @@ class Index:
             for name, changed in there.items():
                 if known.get(name) != changed:
                     with os.scandir(self.store / name) as entries:
-                        runs = {f"{name}/{run.name}" for run in entries if run.is_dir(follow_symlinks=False)}
+                        runs = {f"{name}/{run.name}" for run in entries if _may_be_counted(run)}
                     self._read(sorted(runs - self._forget(name, runs)))
                     kept = changed if now - changed > MTIME_SETTLE_NS else None
                     database.execute("REPLACE INTO folders VALUES (?, ?)", (name, kept))
@@ -274,6 +275,13 @@ def _in_memory() -> sqlite3.Connection:
     database = sqlite3.connect(":memory:")
     database.executescript(f"{SCHEMA} PRAGMA user_version = {VERSION};")
     return database
+
+
+def _may_be_counted(entry: os.DirEntry[str]) -> bool:
+    """Leave out what stands for another run: a shrunk one, and `latest`, which a zip file makes a copy of."""
+    return (
+        entry.is_dir(follow_symlinks=False) and entry.name != "latest" and not entry.name.endswith(RUN_SUFFIX)
+    )
 
 
 def _folders(store: Path) -> Iterator[tuple[str, int]]:

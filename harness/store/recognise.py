@@ -9,6 +9,10 @@ if TYPE_CHECKING:
 
 
 SQL_SCRIPT = "witness.sql"
+REPLAY = "replay.json"
+"""The replay file in the directory of a simulated run."""
+RUN_SUFFIX = ".run"
+"""The run that goes with a shrunk replay file has the file's name with this suffix."""
 
 
 def is_sql_witness(path: Path) -> bool:
@@ -26,3 +30,14 @@ def is_run(path: Path) -> bool:
     from ..compat.runs import is_old_run  # noqa: PLC0415  few directories come so far
 
     return is_old_run(path)
+
+
+def run_of_replay(file: Path) -> Path | None:
+    """Return the run that a replay file goes with: the one named after it, or the one that it lies in."""
+    return next(filter(is_run, (file.with_suffix(RUN_SUFFIX), file.parent)), None)
+
+
+def shrunk_runs(run: Path) -> list[Path]:
+    """Return the runs that `splitbrain shrink` has left in a real or simulated run, the newest last."""
+    found = filter(is_run, (*run.glob("shrunk-*"), *run.glob(f"*.shrunk{RUN_SUFFIX}")))
+    return sorted(found, key=lambda each: each.stat().st_mtime)

@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..diagnosis.cause.locate import trace_lines
 from ..plugins import registry
-from ..replay.file import read_replay
+from ..replay.file import read_with_code
 from ..replay.regression import retest
-from ..report.narrative.render import render_narrative
+from ..report.source_lines import story_of_run
 from ..simulation.programs import has_python_programs
 from ..support.child_process import call_pinned
 from ..support.hash_seed import hash_seed_of, is_pinned
@@ -59,7 +60,8 @@ def replay(
     """
     __tracebackhide__ = True
     path = Path(path)
-    replayed = read_replay(path)
+    replayed, code = read_with_code(path)
+    which = [code.sentence] if code.sentence and tested is None else []
     lent = {}
     subject = subject_of(
         replayed.case.system if tested is None else tested, None if tested is None else client
@@ -73,16 +75,18 @@ def replay(
         lent = dict(subject.lent)
     with registry.lending(lent):
         regression = retest(replayed, bugs=bugs, seconds=seconds)
+        story = (
+            story_of_run(trace_lines(regression.shown.case)) if regression.shown.assessment.kinds else None
+        )
     again, verdict = regression.shown, regression.verdict
     assessment = again.assessment
-    if assessment.kinds:
-        narrative = render_narrative(again.case, again.outcome, assessment)
-        remarks = "".join(f"\n{remark}" for remark in verdict.remarks)
+    if story is not None:
+        remarks = "".join(f"\n{remark}" for remark in (*verdict.remarks, *which))
         raise ViolationFound(
-            f"{', '.join(assessment.kinds)} in the replay of {path}\n\n{narrative}{remarks}",
+            f"{', '.join(assessment.kinds)} in the replay of {path}\n\n{story.brief}\n{remarks}",
             kinds=assessment.kinds,
             seed=None,
-            narrative=narrative,
+            narrative=story.text,
             path=path,
         )
     if verdict.valid is not True:

@@ -4,7 +4,8 @@ The subject is a system, a node class or a name. Cases name their system, so tha
 again: "/path/test_mine.py:MyNode". Inside the test that name resolves to the class itself. A class inside a
 function has a name that only the test can resolve, so its replay file needs `replay(path, MyNode)`.
 
-A failing test leaves a replay file, its story and its diagram, and names them in the failure message.
+A failing test leaves a replay file with its story, diagram and run directory, and names them in the failure
+message.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import sys
 import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
+from time import process_time
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import BaseNode, Client
@@ -25,6 +27,7 @@ from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..report.explore import extent_in_words
 from ..report.simulated_failure import write_failure
+from ..report.stored_story import read_story
 from ..report.text import plural
 from ..search.explore import explore
 from ..search.generate.cases import draw, survey
@@ -34,6 +37,7 @@ from ..search.verdict import conclude_search
 from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
+from ..store.recognise import RUN_SUFFIX
 from ..support.child_process import call_pinned
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, NotDeterministic, ViolationFound
@@ -48,7 +52,7 @@ if TYPE_CHECKING:
 
 SEEDS = 100
 SHRINK_SECONDS = 5.0
-"""Real seconds that shrinking what was found may take."""
+"""Processor seconds that shrinking what was found may take, so that a busy machine gets as far."""
 
 
 @dataclass(frozen=True)
@@ -104,7 +108,7 @@ def simulate(
         client: of a bare node class; by default sessions that read, write and cas by key.
         seconds: real seconds after which no new run begins. At least one run is made.
         check_determinism: whether the first run is repeated in other processes to compare the traces.
-        shrink_seconds: real seconds that shrinking a violation may take.
+        shrink_seconds: processor seconds that shrinking a violation may take.
         directory: where replay files go; by default a new temporary directory.
 
     Raises:
@@ -160,7 +164,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         seed, kind = search.findings[0].seed, search.findings[0].kinds[-1]
         case = draw(space, seed)
         if shrink_seconds > 0:
-            case = shrink(case, kind, seconds=shrink_seconds).case
+            case = shrink(case, kind, seconds=shrink_seconds, clock=process_time).case
         folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
         raise found(case, seed=seed, kind=kind, directory=folder)
     if search.stuck:
@@ -181,10 +185,12 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
     name = re.sub(r"[^\w-]+", "-", f"{case.system.rpartition(':')[2]}-{kind}-{seed}")
     path = directory / f"{name}.json"
     replayed, narrative = write_failure(case, path)
-    kinds, diagram = replayed.expect.kinds, path.with_suffix(".svg")
+    kinds, diagram, story = replayed.expect.kinds, path.with_suffix(".svg"), read_story(path)
+    assert story is not None
     text = (
-        f"{', '.join(kinds)} with seed {seed}\n\n{narrative}\n"
-        f"replay file: {path}\ndiagram:     {diagram}\n"
+        f"{', '.join(kinds)} with seed {seed}\n\n{story.brief}\n\n"
+        f"replay file: {path}\ndiagram:     {diagram}\nwhole story: {path.with_suffix('.txt')}\n"
+        f"run folder:  {path.with_suffix(RUN_SUFFIX)}\n"
         "To keep it as a test: commit the replay file, and call splitbrain.testing.replay with its path."
     )
     return ViolationFound(text, kinds=kinds, seed=seed, narrative=narrative, path=path)

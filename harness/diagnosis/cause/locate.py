@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count, islice, starmap
 from random import Random
 from time import process_time
@@ -53,6 +53,18 @@ class Located:
     passing: int
 
 
+def trace_lines(case: RunSpec) -> Located:
+    """Run a case once, for the lines that each step executes. No place is ranked.
+
+    Raises:
+        UsageError: the case can't be run.
+        HarnessError: a node raised before it was first ready.
+    """
+    resolved = resolve(case)
+    outcome, steps = execute(case, resolved, trace=True)
+    return Located(case, outcome, assess(resolved, outcome), steps, (), 0, 0)
+
+
 def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
     """Run a failing case and its neighbours, and rank the functions of the system.
 
@@ -60,13 +72,10 @@ def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
         UsageError: the case can't be run, or shows no violation.
         HarnessError: a node raised before it was first ready.
     """
-    deadline, resolved = process_time() + seconds, resolve(case)
-    outcome, steps = execute(case, resolved, trace=True)
-    spectrum = _Search(case, resolved).spectrum(deadline)
+    deadline, traced = process_time() + seconds, trace_lines(case)
+    spectrum = _Search(case, resolve(case)).spectrum(deadline)
     places = sorted(starmap(Place, spectrum.contrasts().items()), key=lambda each: -each.contrast.excess)
-    return Located(
-        case, outcome, assess(resolved, outcome), steps, places, spectrum.failing, spectrum.passing
-    )
+    return replace(traced, places=places, failing=spectrum.failing, passing=spectrum.passing)
 
 
 class _Search:

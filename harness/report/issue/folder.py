@@ -1,4 +1,7 @@
-"""Writes a bug report and all that goes with it into a folder, from the files of a run alone."""
+"""Writes a bug report and all that goes with it into a folder, from the files of a run alone.
+
+The folder is a run directory as well, so every command that takes a run takes it.
+"""
 
 from __future__ import annotations
 
@@ -14,39 +17,47 @@ from datetime import UTC, datetime
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
-from ...findings.catalog import findings, runs_of
+from ...findings.catalog import Finding, findings, runs_of
 from ...findings.fingerprint import nearest
 from ...judging.signatures import read_shrunk
+from ...plugins.allowed_code import CODE, allowing
 from ...runner.prepare import RunOptions
 from ...runner.saved_folders import START
 from ...search.real.runs import write_plan
 from ...servers.builds import COMPOSE
+from ...spec.find_code import with_copies
 from ...spec.members import as_typed
 from ...spec.options import run_words
-from ...spec.record import RunRecord, read_record
-from ...spec.run_code import CODE
-from ...store.directory import RunDirectory, is_run
+from ...spec.record import RUN, RunRecord, stored_record, system_name
+from ...store.directory import RunDirectory
 from ...store.index import Index
+from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...support.log_lines import telling_lines
 from ..race import race_of
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
+from ..stored_story import read_story
 from ..text import plural
 from ..witness.view import witness_of
 from .markdown import Material, render_issue
 from .trial_logs import lines_of_trial
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping
 
-    from ...faults.trials import Trial
+    from ...spec.run_spec import RunSpec
 
 
 ISSUE = "issue.md"
+ADAPTER = "adapter"
+DERIVED = ("*.html", "*.tar", "*.md", "plan.json", "simulated-*", "shrunk-*", "*.shrunk.*")
+"""Files that are made from a run, or are too large to share."""
 SEEN_ONCE = "It was seen in one run, and how often it recurs has not been measured."
 LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
 WORK, HERE = "@WORK@", "@HERE@"
@@ -83,15 +94,19 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             f"{directory.path} has no violation of the kind {kind!r}; it has {', '.join(kinds)}."
         )
     kind, run = kind or nearest(verdict["violations"])["kind"], directory
-    if is_run(example := directory.path / f"shrunk-{kind}"):
-        verdict = kept_verdict(run := RunDirectory(example))
+    for example in map(RunDirectory, shrunk_runs(directory.path)):
+        smaller = kept_verdict(example)
+        if any(found["kind"] == kind for found in smaller["violations"]) and _is_shrunk_for(example, kind):
+            run, verdict = example, smaller
     violation = next(found for found in verdict["violations"] if found["kind"] == kind)
-    record, system = read_record(run), directory.path.resolve().parent.name
+    record, system = stored_record(run), system_name(directory, stored_record(directory))
+    record = replace(record, spec=with_copies(record.spec, record.code, ADAPTER))
     starts, shrunk = _starts(run, record), {}
     if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
         shrunk = read_shrunk(run).get(kind, {})
     with writing(target):
         target.mkdir(parents=True, exist_ok=True)
+        _copy_run(run.path, target)
         attached = dict(_attach(run, record, target))
         struck = _attach_struck_folders(run, shrunk.get("folders", {}), starts, target)
         attached |= {
@@ -105,8 +120,9 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             functions=_functions(run),
             starts=starts,
             logs=_logs(run, record, violation, verdict),
-            recurrence=list(_recurrence(directory, kind, record.spec.plan.trials or ())),
-            command=_command(record, run),
+            recurrence=list(_recurrence(directory, system, kind, record.spec)),
+            command=_command(record, target),
+            story=read_story(run.path),
             struck_nodes=struck,
             shrunk=shrunk,
             attached=attached,
@@ -115,26 +131,45 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     return target / ISSUE
 
 
+def _is_shrunk_for(example: RunDirectory, kind: str) -> bool:
+    name = example.path.name.removesuffix(RUN_SUFFIX)
+    return name == f"shrunk-{kind}" or not name.startswith("shrunk-")
+
+
+def _copy_run(run: Path, target: Path) -> None:
+    """Copy what the commands read of a run. The nodes' data is no part of that."""
+    patterns = ("*", "certificates/*", "nodes/*", "nodes/*/*", f"{CODE}/**/*")
+    for file in (file for pattern in patterns for file in run.glob(pattern)):
+        path = file.relative_to(run)
+        is_derived = path.parts[0] != CODE and any(map(path.match, DERIVED))
+        # A link may lead to any file of this machine, and the folder is meant to be shared.
+        if file.is_file() and not is_derived and file.resolve() == run.resolve() / path:
+            (target / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, target / path)
+
+
 def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
-    """Copy what repeats the run and what it recorded; yield each name with a description."""
-    if (run.path / CODE).is_dir():
-        shutil.copytree(run.path / CODE, target / "adapter")
-        yield "adapter/", "how the test starts the server and talks to it"
-    elif (built_in := _built_in_adapter(record.spec.system)) is not None:
-        (target / "adapter").mkdir()
-        shutil.copy(built_in, target / "adapter")
-        yield f"adapter/{built_in.name}", "how the test starts the server and talks to it"
+    """Add what a maintainer needs to the copy of the run; yield each name with a description."""
     if is_simulated(record.spec.on):
-        shutil.copy(run.path / "replay.json", target)
-        yield "replay.json", "the simulated run, which repeats exactly"
+        if (target / REPLAY).is_file():
+            yield REPLAY, "the simulated run, which repeats exactly"
+        if (target / CODE).is_dir():
+            yield f"{CODE}/", "the code that was tested"
     else:
-        plan = write_plan(target / "plan.json", record.spec.plan)
-        Path(plan).write_text(
-            _in_the_folder(Path(plan).read_text(encoding="utf-8"), record), encoding="utf-8"
-        )
+        if (target / CODE).is_dir():
+            shutil.copytree(target / CODE, target / ADAPTER)
+            yield f"{ADAPTER}/", "how the test starts the server and talks to it"
+        elif (built_in := _built_in_adapter(record.spec.system)) is not None:
+            (target / ADAPTER).mkdir()
+            shutil.copy(built_in, target / ADAPTER)
+            yield f"{ADAPTER}/{built_in.name}", "how the test starts the server and talks to it"
+        write_plan(target / "plan.json", record.spec.plan)
         yield "plan.json", "the faults as planned; the steps above are those that struck, at their true times"
-    shutil.copy(run.history, target)
     yield "history.jsonl", "every request and reply, a line each"
+    yield (
+        RUN,
+        "the record of the run; with it, `splitbrain check .` and `splitbrain report .` work in this folder",
+    )
     if logs := sorted(run.nodes.glob("*/node.log")):
         (target / "logs").mkdir()
         for log in logs:
@@ -153,17 +188,11 @@ def _built_in_adapter(system: str) -> Path | None:
     return Path(found.origin) if found is not None and found.origin else None
 
 
-def _in_the_folder(words: str, record: RunRecord) -> str:
-    """Let the paths of the user's files name their copies beside the report."""
-    copies = {file.original: f"./adapter/{file.path}" for file in record.code}
-    # Where the originals are gone, the record names the run's own copies.
-    return _replaced(re.sub(rf"/[^\s\"']*/{CODE}/(?=\S+:)", "./adapter/", words) if copies else words, copies)
-
-
-def _command(record: RunRecord, run: RunDirectory) -> str:
+def _command(record: RunRecord, target: Path) -> str:
     spec = record.spec
-    if is_simulated(spec.on):
-        return "splitbrain replay replay.json" + (" --allow adapter" if (run.path / CODE).is_dir() else "")
+    allowed = allowing([CODE if is_simulated(spec.on) else ADAPTER] if record.code else [])
+    if is_simulated(spec.on):  # `run --on sim` of earlier releases left no replay file
+        return shlex.join(["splitbrain", "replay", REPLAY if (target / REPLAY).is_file() else ".", *allowed])
     roles = [member.role for member in spec.members]
     sizes = {role: roles.count(role) for role in roles}
     system = spec.system.replace(".toml:Servers", ".toml")
@@ -182,7 +211,12 @@ def _command(record: RunRecord, run: RunDirectory) -> str:
         promises=spec.promises,
         **{name: getattr(spec, name) for name in ("rate", "concurrency", "operation_timeout", "seed")},
     )
-    return shlex.join(["splitbrain", *(_in_the_folder(word, record) for word in run_words(options))])
+    copies = {file.original: f"./{ADAPTER}/{file.path}" for file in record.code}
+    words = [_replaced(word, copies) for word in run_words(options)]
+    # The command line allows the files that it names itself, but not those that the plan names.
+    return shlex.join(
+        ["splitbrain", *words, *(allowed if any(":" in name for name in spec.plan.fault_names) else [])]
+    )
 
 
 def _functions(run: RunDirectory) -> list[str]:
@@ -213,8 +247,10 @@ def _logs(
     return lines
 
 
-def _recurrence(directory: RunDirectory, kind: str, trials: Sequence[Trial]) -> Iterator[str]:
-    if trials:  # a sweep's other runs aim at other steps, so their number says nothing about this one
+def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) -> Iterator[str]:
+    if (
+        trials := spec.plan.trials
+    ):  # a sweep's other runs aim at other steps, so their number says nothing about this one
         if sum(len(trial.faults) for trial in trials) == 1:
             yield "The fault was aimed at that exact step. How often it recurs there has not been measured."
         else:
@@ -225,18 +261,28 @@ def _recurrence(directory: RunDirectory, kind: str, trials: Sequence[Trial]) -> 
         yield f"With these steps it showed in {shrunk['failed']} of {plural(shrunk['of'], 'fresh run')}."
     if said := on_ext4(shrunk):
         yield said
-    store, name = directory.path.resolve().parents[1], "/".join(directory.path.resolve().parts[-2:])
-    with closing(Index(store)) as index:
+    if is_simulated(spec.on):
+        yield "This simulated run repeats exactly."
+    finding = _finding_of(directory.path.resolve(), system)
+    if finding is not None and finding.of > 1:
+        yield (
+            f"This symptom showed in {finding.runs:,} of all {finding.of:,} stored test runs of "
+            "this system, whatever their faults and settings."
+        )
+    elif not shrunk.get("of") and not is_simulated(spec.on):
+        yield SEEN_ONCE
+
+
+def _finding_of(run: Path, system: str) -> Finding | None:
+    """Return the finding of a run that still lies in a store. Any other folder must not get an index."""
+    if run.parent.name != system:
+        return None
+    with closing(Index(run.parents[1])) as index:
         index.refresh(time.time_ns())
         for finding in findings(index, datetime.now(UTC).date()):
-            if finding.of > 1 and any(row["path"] == name for row in runs_of(index, finding)):
-                yield (
-                    f"This symptom showed in {finding.runs:,} of all {finding.of:,} stored test runs of "
-                    "this system, whatever their faults and settings."
-                )
-                return
-    if not shrunk.get("of"):
-        yield SEEN_ONCE
+            if any(row["path"] == f"{system}/{run.name}" for row in runs_of(index, finding)):
+                return finding
+    return None
 
 
 # A node's data folder as a strike left it.

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
 from ...servers.builds import COMPOSE, LOAD
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.record import RunRecord
+    from ..stored_story import Story
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
@@ -62,6 +64,12 @@ class Material:
     attached: Mapping[str, str]
     shrunk: Mapping[str, Any] = field(default_factory=dict)
     """What `shrink` has shown of this run's plan, if anything."""
+    story: Story | None = None
+    """That of a shrunk simulated run."""
+
+    @property
+    def is_simulated(self) -> bool:
+        return is_simulated(self.record.spec.on)
 
 
 def text(sentence: str) -> str:
@@ -95,7 +103,7 @@ def render_issue(material: Material) -> str:
         "Version and configuration": _configuration(material),
         "Expected": _expected(material),
         "What happened": _happened(material, witness),
-        "Steps to reproduce": _steps(material, witness),
+        "Steps to reproduce": _replay_steps(material) if material.is_simulated else _steps(material, witness),
         "How often": map(text, material.recurrence),
         "Logs": (f"{text(node)}:\n\n{block(lines)}" for node, lines in material.logs.items() if lines),
         "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
@@ -110,11 +118,10 @@ def render_issue(material: Material) -> str:
 def title(material: Material, witness: Witness) -> str:
     """Name the symptom and what brings it about."""
     evidence, context = material.violation.get("evidence", {}), material.verdict.get("context") or {}
-    blamed = witness.blamed
     symptom = evidence.get("cause") or {
         "LIVE": "never serves again",
         "UNREADABLE": "a key can't be read any more",
-        "LIN": f"`{blamed.label.split()[0]}` has an impossible result" if blamed else "not linearizable",
+        "LIN": _wrong_answer(witness),
         **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
     }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
     needs = evidence.get("signature", {}).get("needs")
@@ -127,9 +134,20 @@ def title(material: Material, witness: Witness) -> str:
     when = (
         f"{link} {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
     )
+    if material.is_simulated and not faults:  # its network and crash points are faults too
+        when = "in a simulated run"
     if len(files := material.shrunk.get("harmful_files") or []) == 1:
         when += f", when unsynced data of `{files[0]}` is lost"
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
+
+
+def _wrong_answer(witness: Witness) -> str:
+    if witness.blamed is None:
+        return "not linearizable"
+    function = witness.blamed.label.split()[0]
+    if function in ("read", "get") and " was overwritten by " in witness.summary:
+        return f"a `{function}` returned an overwritten value"
+    return f"`{function}` has an impossible result"
 
 
 def _configuration(material: Material) -> Iterator[str]:
@@ -146,8 +164,16 @@ def _configuration(material: Material) -> Iterator[str]:
             for program in programs
             if program.image
         ]
-    where = "each on a host of its own" if spec.hosts else "on one machine"
+    where = (
+        "each on a host of its own"
+        if spec.hosts
+        else "simulated"
+        if material.is_simulated
+        else "on one machine"
+    )
     facts = [
+        *([f"Revision: {code(record.revision)}"] if record.revision and not programs else []),
+        *(f"Seeded bug: {code(bug)}" for bug in spec.bugs),
         *dict.fromkeys(versions),
         *(
             [f"Libraries, as installed for the test: {', '.join(map(code, record.libraries))}"]
@@ -269,15 +295,31 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
         yield what_is_needed(material.shrunk) or "No trial has shown yet which of the faults are needed."
     for node in material.struck_nodes:
         yield from _folder_steps(material, node)
-    needed = "With that, the client library and the server installed"
-    if COMPOSE in spec.settings:
+    yield _how_to_run_it(material)
+
+
+def _how_to_run_it(material: Material) -> str:
+    needed = "With that installed"
+    if COMPOSE in material.record.spec.settings:
         needed = "With that installed, and `plan.json` in the project's folder"
-    yield (
+    elif material.starts or material.record.spec.endpoints:
+        needed = "With that, the client library and the server installed"
+    return (
         f"The test was run with splitbrain {text(material.record.splitbrain)}, a fault-injection tool for "
         f"Linux that needs root or user namespaces. {needed}, "
         "this runs the test again, and exits with 1 if the bug shows. Timing differs from run to run, so "
         "that may take several tries:\n\n" + block([material.command])
     )
+
+
+def _replay_steps(material: Material) -> Iterator[str]:
+    yield (
+        f"The run was simulated with splitbrain {text(material.record.splitbrain)}. With that installed, "
+        "this command in the report's folder repeats it exactly, and exits with 1 while the bug is there:\n\n"
+        + block([material.command])
+    )
+    if material.story is not None:
+        yield "This is the smallest run that was found:\n\n" + block(material.story.brief.splitlines())
 
 
 def _folder_steps(material: Material, node: str) -> Iterator[str]:

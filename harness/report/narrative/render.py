@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ...simulation.simulate import Outcome
     from ...spec.run_spec import RunSpec
 
-MAX_TIMELINE_LINES = 140
+MIN_TIMELINE_LINES, MAX_TIMELINE_LINES = 12, 140
 MAX_UNCITED_LINES = 50
 """Maximum lines about uncited operations, in a timeline that has to be cut."""
 MAX_VIOLATIONS = 4
@@ -61,19 +61,28 @@ GAP_MARK = f"{'⋮':>{TIME_COLUMNS - 3}}      "
 
 
 def render_narrative(
-    case: RunSpec, outcome: Outcome, assessment: Assessment, *, width: int = DEFAULT_WIDTH
+    case: RunSpec,
+    outcome: Outcome,
+    assessment: Assessment,
+    *,
+    width: int = DEFAULT_WIDTH,
+    height: int | None = None,
 ) -> str:
     """Return the story of a run that was made with `trace=True`, at most `width` columns wide.
+
+    With `height` it has about so many lines at most, and only its opening says what the violation is.
 
     Raises:
         ValueError: the run was made without a trace.
     """
     events = read_events(case, outcome, assessment)
+    opening = _opening(case, events, assessment, width)
+    room = MAX_TIMELINE_LINES if height is None else max(MIN_TIMELINE_LINES, height - len(opening) - 3)
     paragraphs = [
-        _opening(case, events, assessment, width),
+        opening,
         wrap("What happened (virtual time; >> marks what the violation rests on):", width),
-        _timeline(events, width),
-        _why(assessment.violations, events, width),
+        _timeline(events, width, room),
+        _why(assessment.violations, events, width) if height is None else [],
         wrap(race, width) if assessment.violations and (race := _race(case, events)) else [],
     ]
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines) + "\n"
@@ -106,12 +115,12 @@ def _short(reference: str) -> str:
     return reference.rpartition("/")[2]
 
 
-def _timeline(events: RunEvents, width: int) -> list[str]:
+def _timeline(events: RunEvents, width: int, room: int) -> list[str]:
     sentences = told_apart(lambda: _sentences(events))
     cited = events.cited_times
     # Events after the violation don't explain it.
     kept = {at for at, sentence in enumerate(sentences) if not cited or sentence.time <= cited[-1]}
-    if len(kept) > MAX_TIMELINE_LINES:
+    if len(kept) > room or (room < MAX_TIMELINE_LINES and len(_laid_out(sentences, kept, width)) > room):
         order = sorted(kept, key=lambda at: (_distance(sentences[at], cited), at))
         others = [at for at in order if sentences[at].rank in (RELATED, OPERATION)]
         excess = set(others[MAX_UNCITED_LINES:])
@@ -120,8 +129,8 @@ def _timeline(events: RunEvents, width: int) -> list[str]:
         def lines_for(count: int) -> int:  # with the marks of what is left out
             return len(_laid_out(sentences, set(order[:count]), width))
 
-        counts = range(1, min(MAX_TIMELINE_LINES, len(order)) + 1)
-        kept = set(order[: bisect_right(counts, MAX_TIMELINE_LINES, key=lines_for)])
+        counts = range(1, min(room, len(order)) + 1)
+        kept = set(order[: bisect_right(counts, room, key=lines_for)])
     return _laid_out(sentences, kept, width)
 
 

@@ -36,7 +36,7 @@ from ...servers.disk_model import DISK, SPARE
 from ...shrink.files import harmful_files
 from ...shrink.folders import exits_again, fails_again
 from ...shrink.real import PlanShrinker, ShrunkPlan
-from ...spec.record import read_record
+from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
 from ...store.index import INDEX, Index
@@ -265,7 +265,7 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")
     of_kind = [violation for violation in verdict["violations"] if violation["kind"] == result["kind"]]
-    return fingerprint(name, of_kind).id if of_kind else ""
+    return fingerprint(system_name(directory, read_record(directory)), of_kind).id if of_kind else ""
 
 
 def _suspects(

@@ -1,0 +1,35 @@
+"""Tells the user whether a command takes the working copy of the code, or the copy in a run."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import click
+
+from ..errors import UsageError
+from ..plugins.allowed_code import CODE
+from ..replay.detect import is_replay_file
+from ..store.directory import RunDirectory
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
+    """Say which code goes with a run or a replay file, if it has any of the user's."""
+    sentence = ""
+    with suppress(UsageError):  # the command says why it can't be read
+        if (path / CODE).is_dir() and (path / "run.json").is_file():
+            from ..spec.find_code import locate_code  # noqa: PLC0415  a history needs neither
+            from ..spec.record import stored_record  # noqa: PLC0415  as above
+
+            run = RunDirectory(path)
+            record = stored_record(run)
+            sentence = locate_code(record.spec, record.code, run.path, as_it_was=as_it_was).sentence
+        elif not as_it_was and is_replay_file(path):
+            from ..replay.file import read_with_code  # noqa: PLC0415  as above
+
+            sentence = read_with_code(path)[1].sentence
+    if sentence:
+        click.echo(sentence, err=True)

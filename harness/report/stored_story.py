@@ -1,0 +1,58 @@
+"""The story of a shrunk failure as its run keeps it, so that pages and reports need not run any code."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from typing import TYPE_CHECKING, Literal
+
+from msgspec import Struct
+
+from ..errors import UsageError
+from ..store.recognise import run_of_replay
+from ..support.typed_json import from_json, load_json, replace_file, to_json
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+STORY = "story.json"
+
+
+class Handled(Struct, frozen=True, kw_only=True):
+    """An event that a violation rests on, and the line of the system that made it."""
+
+    time: float
+    text: str
+    place: str
+    """Handler, function, file and line, such as `Node.on_vote > Node.count, node.py:12`."""
+    line: int
+    source: tuple[tuple[int, str], ...] = ()
+    """The lines around it, each with its number."""
+
+
+class Story(Struct, frozen=True, kw_only=True):
+    """What happened in a simulated run."""
+
+    version: Literal[1] = 1
+    text: str
+    brief: str = ""
+    """The violation, the main steps and the handlers, short enough for the log of a CI job."""
+    events: tuple[Handled, ...] = ()
+
+
+def write_story(run: Path, story: Story) -> None:
+    """Keep a story in a run directory, as data and for reading."""
+    replace_file(run / STORY, json.dumps(to_json(story), indent=1) + "\n")
+    replace_file(run / "story.txt", story.text)
+
+
+def read_story(replay: Path) -> Story | None:
+    """Return the story of a replay file or run, if it was shrunk. Earlier releases kept only the text."""
+    run = replay if replay.is_dir() else run_of_replay(replay)
+    if run is not None and (run / STORY).is_file() and not (run / STORY).is_symlink():
+        with suppress(UsageError):
+            return from_json(Story, load_json(run / STORY, "The story"), str(run / STORY))
+    text = replay.with_suffix(".txt")
+    if replay.is_file() and text.is_file() and not text.is_symlink():
+        return Story(text=text.read_text("utf-8", errors="replace"))
+    return None

@@ -1,0 +1,279 @@
+"""Finds the user's files for every reader of a run or of a replay file.
+
+A failure is repeated with the *working copy* of the code, since that is how a fix is tried, and otherwise
+with the copy in the run (`run_code.py`). A run is judged with the code that it ran with, so for that a
+working copy counts only if it has not changed. All files come from one folder, never some from each.
+
+The working copy is the first of these that has the files, and the name of the system's class in one of them:
+
+1. what a replay file names, relative to itself;
+2. the original, if the run still lies in the folder in which it was made;
+3. the same path from the current folder, as in another checkout;
+4. the original;
+5. any end of the original's path, from the current folder or from a folder above the run.
+
+Nothing is loaded here. Whether a file may be is decided in `plugins/allowed_code.py`.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..plugins.allowed_code import CODE, digest, run_with_copy
+from ..plugins.source_files import is_path
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from .run_code import SourceFile
+    from .run_spec import RunSpec
+
+PACKAGE = "__init__.py"
+MAX_CHANGES_NAMED = 3
+
+
+class FoundCode(NamedTuple):
+    """A run whose references lead to files that exist, and a sentence that says to which, if to any."""
+
+    spec: RunSpec
+    sentence: str = ""
+
+
+def locate_code(
+    spec: RunSpec,
+    code: Sequence[SourceFile],
+    directory: Path,
+    *,
+    as_it_was: bool = False,
+    beside: Path | None = None,
+) -> FoundCode:
+    """Redirect the references of a run to the working copy, or else to the copy in its directory.
+
+    Args:
+        spec: as it is stored.
+        code: the files that the directory has copies of.
+        directory: the run directory.
+        as_it_was: whether a working copy that has changed is passed over.
+        beside: the folder of the replay file that `spec` is from, if it is from one.
+    """
+    named = {name: file for name in spec.references if (file := _file_of(name, code))}
+    if beside is not None:
+        spec = spec.renamed(lambda name: name if name in named else _near(name, beside))
+    if not named:
+        return FoundCode(spec, _which_without_copy(spec) if code or beside else "")
+    first = next(iter(named))
+    places = _places(first, named[first], directory.resolve(), beside)
+    working = (folder for place in places if (folder := _folder_of(place, named[first])))
+    folder = next((each for each in working if _has_code(each, named, code, as_it_was=as_it_was)), None)
+    if folder is None:
+        why = "no working copy is as it was in the run" if as_it_was else "no working copy was found"
+        folder, sentence = (
+            directory.resolve() / CODE,
+            f"Using the run's copy of the code, {directory / CODE}: {why}.",
+        )
+        _restore_permissions(folder, code)
+    else:
+        top = _shown(folder / PurePosixPath(named[first].path).parts[0])
+        sentence = f"Using the working copy of the code, {top}: {_changes(folder, code)}."
+    found = {name: _redirected(name, folder / file.path) for name, file in named.items()}
+    return FoundCode(spec.renamed(lambda name: found.get(name, name)), sentence)
+
+
+def find_code(
+    spec: RunSpec, code: Sequence[SourceFile], directory: Path, *, as_it_was: bool = False
+) -> RunSpec:
+    """Return the specification of `locate_code`."""
+    return locate_code(spec, code, directory, as_it_was=as_it_was).spec
+
+
+def with_copies(spec: RunSpec, code: Sequence[SourceFile], folder: str) -> RunSpec:
+    """Return a run that names the copies of its files, in a folder below the current one."""
+
+    def copy(name: str) -> str:
+        file = _file_of(name, code, even_if_importable=True)
+        return name if file is None else f"./{_redirected(name, Path(folder, file.path))}"
+
+    return spec.renamed(copy)
+
+
+def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
+    """Return the case with `moved` applied to each file that it references."""
+    return case.renamed(lambda name: _with_file(name, moved))
+
+
+# References.
+
+
+def _split(name: str) -> tuple[str, str]:
+    """Return the file or module of a reference, and its class. An executable has no class, a name neither."""
+    place, colon, attribute = name.rpartition(":")
+    if colon and "/" not in attribute:
+        return place, attribute
+    return (name if "/" in name else ""), ""
+
+
+def _with_file(name: str, moved: Callable[[str], str]) -> str:
+    place, attribute = _split(name)
+    if not is_path(place):
+        return name
+    place = moved(place)
+    if not attribute:
+        return place if "/" in place else f"./{place}"
+    return f"{place if is_path(place) else f'./{place}'}:{attribute}"
+
+
+def _redirected(name: str, file: Path) -> str:
+    place, attribute = _split(name)
+    if file.name == PACKAGE and not place.endswith(PACKAGE):
+        file = file.parent
+    return f"{file}:{attribute}" if attribute else str(file)
+
+
+def _file_of(name: str, code: Sequence[SourceFile], *, even_if_importable: bool = False) -> SourceFile | None:
+    """Return the file of a run that a reference means. A module that can be imported here is left to that."""
+    place, _ = _split(name)
+    if not place or not code or (not is_path(place) and not even_if_importable and _is_importable(place)):
+        return None
+    if not is_path(place):
+        module = place.replace(".", "/")
+        meant = [f"{module}.py", f"{module}/{PACKAGE}"]
+    else:
+        meant = [place, f"{place.rstrip('/')}/{PACKAGE}"]
+    # Only the end of a path is reliable: it may be relative to a folder that the run has left.
+    ends = [_end(each) for each in meant]
+    fitting = [file for file in code if any(_ends_alike(end, _end(file.path)) for end in ends)]
+    return max(
+        fitting,
+        key=lambda file: (file.original in meant, _end(file.path) in ends, len(file.path)),
+        default=None,
+    )
+
+
+def _is_importable(module: str) -> bool:
+    if module in sys.modules:
+        return True
+    with suppress(ImportError, ValueError):
+        found = importlib.util.find_spec(module.partition(".")[0])
+        return found is not None and found.origin is not None  # any folder passes for a namespace package
+    return False
+
+
+def _end(path: str) -> tuple[str, ...]:
+    return tuple(part for part in PurePosixPath(path).parts if part not in ("/", ".."))
+
+
+def _ends_alike(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
+    length = min(len(one), len(other))
+    return length > 0 and one[-length:] == other[-length:]
+
+
+# Where a working copy may be.
+
+
+def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iterator[Path]:
+    """Yield where the file that a reference means may be, in the order of the list above."""
+    place, original, here = _split(name)[0], Path(file.original), Path.cwd()
+    stated = (
+        Path(place, PACKAGE) if file.path.endswith(PACKAGE) and not place.endswith(".py") else Path(place)
+    )
+    is_relative = is_path(place) and not stated.is_absolute()
+    if is_relative and beside is not None:
+        yield beside.resolve() / stated
+    if file.relative:
+        if run.is_relative_to(file.original.removesuffix(file.relative) or "/"):
+            yield original
+        yield here / file.relative
+    elif is_relative and beside is None:
+        yield here / stated
+    yield original
+    yield from _below((here, *run.parents), _end(file.original))
+
+
+def _below(folders: Sequence[Path], parts: Sequence[str]) -> Iterator[Path]:
+    return (folder.joinpath(*parts[at:]) for folder in folders for at in range(len(parts)))
+
+
+def _folder_of(place: Path, file: SourceFile) -> Path | None:
+    """Return the folder that corresponds to a run's `code` if a file is at a place, unless that is a copy."""
+    place, parts = Path(os.path.normpath(place)), PurePosixPath(file.path).parts
+    if place.parts[-len(parts) :] != parts or run_with_copy(place):
+        return None
+    return place.parents[len(parts) - 1]
+
+
+def _has_code(
+    folder: Path, named: Mapping[str, SourceFile], code: Sequence[SourceFile], *, as_it_was: bool
+) -> bool:
+    """Return whether a folder has a working copy. A fix may have removed a file that no reference names."""
+    needed = [file for file in code if file.program or file in named.values()]
+    try:
+        if not all((folder / file.path).is_file() for file in needed):
+            return False
+        if as_it_was:
+            return not any(_has_changed(folder, file) for file in code if not file.program)
+        name, file = next(iter(named.items()))
+        if folder / file.path == Path(file.original) or not file.path.endswith(".py"):
+            return True
+        # Many projects have a `store.py`.
+        sources = (folder / each.path for each in code if not each.program)
+        attribute = _split(name)[1].encode()
+        return not attribute or any(each.is_file() and attribute in each.read_bytes() for each in sources)
+    except OSError:
+        return False  # it may be in another user's home
+
+
+def _has_changed(folder: Path, file: SourceFile) -> bool:
+    try:
+        return digest(folder / file.path) != file.sha256
+    except OSError:
+        return True
+
+
+def _near(name: str, folder: Path) -> str:
+    """Resolve a reference of a replay file without a run: beside it or, if it was moved, above it."""
+
+    def find(place: str) -> str:
+        stated = Path(os.path.normpath(folder.resolve() / place))
+        places = (stated, *_below((folder, *folder.parents), _end(place)))
+        return str(next((each for each in places if each.is_file() or (each / PACKAGE).is_file()), stated))
+
+    return _with_file(name, find)
+
+
+def _restore_permissions(folder: Path, code: Sequence[SourceFile]) -> None:
+    """Let the copies of programs be executable again: a zip file, such as a CI artifact, forgets that."""
+    for file in code:
+        copy = folder / file.path
+        with suppress(OSError):
+            if file.executable and copy.resolve().is_relative_to(folder) and not os.access(copy, os.X_OK):
+                copy.chmod(copy.stat().st_mode | 0o100)
+
+
+# Saying which.
+
+
+def _changes(folder: Path, code: Sequence[SourceFile]) -> str:
+    changed = [file.path for file in code if _has_changed(folder, file)]
+    if not changed:
+        return "it is as it was in the run"
+    more = len(changed) - MAX_CHANGES_NAMED
+    names = ", ".join(changed[:MAX_CHANGES_NAMED]) + (f" and {more:,} more" if more > 0 else "")
+    return f"{names} {'has' if len(changed) == 1 else 'have'} changed since the run"
+
+
+def _which_without_copy(spec: RunSpec) -> str:
+    place = _split(spec.system)[0]
+    if not place or place.startswith("splitbrain."):
+        return ""
+    if not is_path(place):
+        return f"Using the working copy of the code, the module {place}."
+    return f"Using the working copy of the code, {_shown(Path(place))}." if os.path.exists(place) else ""  # noqa: PTH110  it never raises
+
+
+def _shown(path: Path) -> Path:
+    return path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) and path != Path.cwd() else path
