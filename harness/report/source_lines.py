@@ -53,9 +53,10 @@ def story_of_run(located: Located) -> Story:
     """Return what a run keeps of its story."""
     run, events = (located.case, located.outcome, located.assessment), deciding(located)
     handlers = _events(events[-BRIEF_EVENTS:], DEFAULT_WIDTH)
-    brief = render_narrative(*run, height=BRIEF_LINES - len(handlers) - 1)
+    text, room = render_narrative(*run), BRIEF_LINES - len(handlers) - 1
+    brief = text if text.count("\n") <= room else render_narrative(*run, height=room)
     return Story(
-        text=render_narrative(*run),
+        text=text,
         brief="\n".join([brief, *handlers]).rstrip(),
         events=tuple(
             Handled(

@@ -60,9 +60,9 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
     loaded = {file for root in roots for file in code_files(root)}
     adapter = Path(source_of(resolved.system))
     kept = {each for each in programs if _may_be_copied(each, adapter)} | _programs_of_nodes(resolved)
-    if not roots and not _executable(resolved):
+    if not roots and not (kept and _executable(resolved)):
         return ()
-    base = os.path.commonpath([each.parent for each in (*roots, *kept)] or ["/"])
+    base = os.path.commonpath([each.parent for each in (*roots, *kept)])
     copied = []
     for file in sorted(loaded | kept):
         path, mode = file.relative_to(base), file.stat().st_mode
