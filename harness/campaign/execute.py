@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from pathlib import Path
-from time import monotonic, sleep
+from time import monotonic, sleep, time_ns
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from msgspec import Struct
@@ -21,10 +21,13 @@ from ..compat.versions import version_of
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..store.directory import RunDirectory, move_run
+from ..store.index import Index, Query
 from ..support.typed_json import from_json, load_json, load_text, replace_file, to_json
+from .changes import keep_changes
 from .cluster import RECONNECT_SECONDS, Cluster, ClusterLostError
 from .journal import CAMPAIGNS, Journal, read_runs
 from .plan import Plan, Test, read_plan
+from .retests import due_retests, replay_finding
 from .runs import Runs
 from .schedule import Schedule
 from .this_machine import ThisMachine
@@ -35,6 +38,7 @@ if TYPE_CHECKING:
 RECORD = "campaign.json"
 MAX_RUNS_KEPT_PER_FINDING = 100
 """Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""
+MIN_RUNS_KEPT_PER_NIGHT = 3
 STAMP = "%Y-%m-%dT%H-%M-%S"
 """Begins the name of a campaign's folder, so that names are in the order of time."""
 
@@ -56,6 +60,8 @@ class Record(Struct, frozen=True, kw_only=True):
     """The revision of each system."""
     started: str
     ended: str | None = None
+    before: str | None = None
+    """The name of the plan's campaign before this one."""
 
 
 class Campaign(NamedTuple):
@@ -91,9 +97,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
     last = last_campaign(path.stem, store)
     if last is not None:
-        document = load_json(last / RECORD, "The record")
-        version_of(document, 1, last / RECORD)
-        record = from_json(Record, document, str(last / RECORD))
+        record = _read_record(last)
         if record.ended is None and record.plan == text and record.revisions == revisions:
             return Campaign(last, store, record, plan, tests, goes_on=True)
         if record.ended is None:
@@ -104,7 +108,14 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     if plan.guided:
         remark = f"{remark} {remark_on_guided_campaign(store / CAMPAIGNS)}".lstrip()
     started = now.isoformat(timespec="seconds")
-    record = Record(plan=text, source=str(path), first=first, revisions=revisions, started=started)
+    record = Record(
+        plan=text,
+        source=str(path),
+        first=first,
+        revisions=revisions,
+        started=started,
+        before=last.name if last else None,
+    )
     folder = store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}"
     return Campaign(folder, store, record, plan, tests, goes_on=False, remark=remark)
 
@@ -113,6 +124,22 @@ def last_campaign(name: str, store: Path) -> Path | None:
     """Return the folder of the newest campaign of a plan."""
     folders = [path.parent for path in (store / CAMPAIGNS).glob(f"*/{RECORD}")]
     return max((each for each in folders if each.name.split("-", 5)[5:] == [name]), default=None)
+
+
+def finished_before(store: Path, moment: str) -> list[Path]:
+    """Return the folders of the campaigns that were summed up, and had ended before a moment."""
+    folders = (path.parent for path in (store / CAMPAIGNS).glob("*/summary.json"))
+    return [
+        each
+        for each in folders
+        if (each / RECORD).is_file() and (_read_record(each).ended or moment) < moment
+    ]
+
+
+def _read_record(folder: Path) -> Record:
+    document = load_json(folder / RECORD, "The record")
+    version_of(document, 1, folder / RECORD)
+    return from_json(Record, document, str(folder / RECORD))
 
 
 def conduct(
@@ -124,7 +151,7 @@ def conduct(
     cluster_wait: float = RECONNECT_SECONDS,
     tell: Callable[[str], object] = lambda _: None,
 ) -> Schedule:
-    """Execute the remaining runs of a campaign. An interrupt stops it cleanly, so that it can resume.
+    """Replay the open findings, and execute the remaining runs. After an interrupt it can resume.
 
     Args:
         campaign: the campaign.
@@ -132,7 +159,7 @@ def conduct(
         cluster: the address of a Dask scheduler whose workers are used instead.
         progress: is called with None at the start, and then with each run.
         cluster_wait: seconds to wait for a lost scheduler or last worker, before stopping cleanly.
-        tell: gets a message when the cluster is lost.
+        tell: gets a message for each replay, and when the cluster is lost.
 
     Raises:
         UsageError: its folder can't be written, or another process is running it.
@@ -146,14 +173,20 @@ def conduct(
             Cluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
         ) as machines,
     ):
-        schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
         if not campaign.goes_on:
             keep_record(campaign)
-        kept: Counter[str] = Counter()
+            before = campaign.folder.with_name(record.before) if record.before else None
+            keep_changes({test.system for test in campaign.tests if not test.canary}, campaign.folder, before)
+        clear(work)
+        is_stopped = not _replay_findings(campaign, tell)
+        schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
+        kept = _kept_on_earlier_nights(campaign.store)
         for run in read_runs(campaign.folder):
             schedule.over(run, before=True)
             kept.update(run.findings)
-        clear(work)
+        if is_stopped:
+            schedule.stopped = True
+            return schedule
         progress(schedule, None)
         try:
             while (simulated := schedule.turn()) is not None:
@@ -174,6 +207,26 @@ def conduct(
             keep_record(campaign._replace(record=replace(record, ended=ended)))
     clear(work)
     return schedule
+
+
+def _replay_findings(campaign: Campaign, tell: Callable[[str], object]) -> bool:
+    """Replay the findings of earlier nights; return False if that is interrupted."""
+    try:
+        for due in due_retests(campaign):
+            if night := replay_finding(campaign.store, due, campaign.folder.name, tell):
+                tell(f"{night.finding}: {night.words}")
+    except KeyboardInterrupt:
+        return False
+    return True
+
+
+def _kept_on_earlier_nights(store: Path) -> Counter[str]:
+    """Count the stored runs of each finding, but leave room for a few of this night's."""
+    with closing(Index(store)) as index:
+        index.refresh(time_ns())
+        counts = index.count(Query(verdict="invalid"), "finding")
+    most = MAX_RUNS_KEPT_PER_FINDING - MIN_RUNS_KEPT_PER_NIGHT
+    return Counter({finding: min(count, most) for (finding,), count in counts.items()})
 
 
 def keep(campaign: Campaign, run: Run, *, often: bool) -> Run:

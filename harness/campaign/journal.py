@@ -4,6 +4,7 @@ STORE/campaigns/NAME/
     campaign.json   the plan and the choices fixed at the start (`execute.py`)
     runs.jsonl      one `Run` a line, appended when the run ends (`journal_file.py`)
     summary.txt, summary.json, junit.xml, report.html   the results
+    sources/, changes/   the systems' code, and what has changed in it since the night before (`changes.py`)
     work/           directories of runs in progress
 """
 
@@ -16,7 +17,7 @@ import msgspec
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..store.run_journals import Run
-from ..support.typed_json import from_json
+from ..support.typed_json import from_json, replace_file
 from .journal_file import JournalFile, read_lines
 
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 VERSION = 1
 RUNS = "runs.jsonl"
 CAMPAIGNS = "campaigns"
+COUNTED_BY = ("system", "backend", "faults", "bugs", "verdict", "findings", "where", "revision")
 
 
 class Journal(JournalFile):
@@ -54,3 +56,30 @@ def read_runs(folder: Path) -> Iterator[Run]:
         if run.number < 0:
             raise UsageError(f"{place} is damaged: it has no `number`.")
         yield run
+
+
+def fold_journal(folder: Path, *, dry_run: bool = False) -> int:
+    """Replace the lines of a finished campaign by counts of the runs that were alike; return the bytes saved.
+
+    What remains is what findings and the coverage of a store are counted from.
+
+    Raises:
+        UsageError: the journal is damaged, or can't be written.
+    """
+    alike: dict[tuple[object, ...], Run] = {}
+    for run in read_runs(folder):
+        fields = {name: getattr(run, name) for name in COUNTED_BY}
+        first = alike.get(key := tuple(fields.values()))
+        alike[key] = Run(
+            **fields,
+            number=run.number,
+            started=first.started if first else run.started,
+            seed=max(run.seed, first.seed if first else 0),  # the next campaign begins above it
+            runs=run.runs + (first.runs if first else 0),
+        )
+    lines = (msgspec.json.encode({"version": VERSION, **msgspec.to_builtins(run)}) for run in alike.values())
+    folded = b"".join(line + b"\n" for line in lines)
+    saved = max(0, (folder / RUNS).stat().st_size - len(folded))
+    if saved and not dry_run:
+        replace_file(folder / RUNS, folded)
+    return saved

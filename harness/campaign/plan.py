@@ -145,7 +145,7 @@ class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
     """The allowed share of campaigns that report a kept bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
-    """Seconds for making the replay of each new finding smaller, once all runs are over."""
+    """Processor seconds for making the replay of each new finding smaller, once all runs are over."""
     tests: Annotated[tuple[Entry, ...], Meta(min_length=1)]
     known: tuple[Known, ...] = ()
     canary: tuple[Canary, ...] = ()
@@ -262,8 +262,8 @@ class _Reader:
         return self.mistake(sentence, error.path, key=True)
 
     @contextlib.contextmanager
-    def _at(self, *path: str | int) -> Iterator[None]:
-        """Add the position in the plan to a `UsageError` from the block."""
+    def _at(self, *path: str | int, system: str = "") -> Iterator[None]:
+        """Add the position in the plan to a `UsageError` from the block, and the system that it is about."""
         try:
             yield
         except UsageError as error:
@@ -273,6 +273,8 @@ class _Reader:
             sentence = OPTION.sub(
                 lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], sentence
             )
+            name = registry.find("systems", system).value.name if system else ""
+            sentence = sentence if sentence.startswith(name) else f"{name}: {sentence}"
             raise self.mistake(sentence, (*path[:2], named[0]) if named else path) from error
 
     def _check_whole(self, plan: Plan) -> None:
@@ -294,12 +296,18 @@ class _Reader:
     def tests(self, plan: Plan) -> Iterator[Test]:
         """Yield all tests of a plan, its canaries last."""
         self._check_whole(plan)
-        backends, tested = {}, set()
+        tests: list[Test] = []
+        mistakes = []
         for number, entry in enumerate(plan.tests):
-            for test in self._combinations(entry, number):
-                backends[test.on] = test
-                tested.add(registry.find("systems", test.system).value.name)
-                yield test
+            try:
+                tests += self._combinations(entry, number)
+            except UsageError as error:  # the other entries may have mistakes of their own
+                mistakes.append(str(error))
+        if mistakes:
+            raise UsageError("\n".join(mistakes))
+        yield from tests
+        backends = {test.on: test for test in tests}
+        tested = {registry.find("systems", test.system).value.name for test in tests}
         names = sorted({*tested, *registry.names("systems")})
         for number, known in enumerate(plan.known):
             if known.system is not None and known.system not in names:
@@ -330,18 +338,15 @@ class _Reader:
                 at = () if given is None or isinstance(given, str) else (place,)
                 with self._at("tests", number, name, *at):
                     value = self._word(name, word)
-                    for before in found:
+                for before in found:
+                    with self._at("tests", number, name, *at, system=before.system or value):
                         grown.append(_with(before, name, value))
                         grown[-1].check()
             found = grown
         if entry.skip_idle is not None:
-            with self._at("tests", number, "skip-idle"):
-                found = [
-                    test for before in found for test in _with_setting(before, SKIP_IDLE, entry.skip_idle)
-                ]
+            found = [*self._with_settings(found, SKIP_IDLE, entry.skip_idle, number, "skip-idle")]
         for name, given in entry.settings.items():
-            with self._at("tests", number, "settings", name):
-                found = [test for before in found for test in _with_setting(before, name, given)]
+            found = [*self._with_settings(found, name, given, number, "settings", name)]
         real_only = [name for name in REAL_ONLY if name in self._document["tests"][number]]
         if real_only and any(test.shares_machine for test in found):
             raise self.mistake(
@@ -351,13 +356,17 @@ class _Reader:
                 key=True,
             )
         if entry.plan is not None:
-            with self._at("tests", number, "plan"):
-                plan = str((self._path.parent / entry.plan).resolve())
-                found = [replace(test, plan=plan) for test in found]
-                for test in found:
+            found = [replace(test, plan=str((self._path.parent / entry.plan).resolve())) for test in found]
+            for test in found:
+                with self._at("tests", number, "plan", system=test.system):
                     test.check()
         for each in found:
             yield replace(each, weight=entry.weight / len(found))
+
+    def _with_settings(self, tests: list[Test], name: str, given: Any, *path: str | int) -> Iterator[Test]:
+        for test in tests:
+            with self._at("tests", *path, system=test.system):
+                yield from _with_setting(test, name, given)
 
     def _common(self, entry: Entry, number: int) -> Test:
         for place, on in enumerate(_several(entry.on or ())):

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from ..findings.catalog import SMALLEST, Finding, look_up
+from ..findings.nights import FAILING, Night, record_nights
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
-from ..report.campaign_page import render_campaign_page
 from ..report.run_page import write_report
 from ..store.directory import RunDirectory
-from ..support.typed_json import replace_file
+from ..support.typed_json import from_json, replace_file
+from ..web.in_store import write_pages
 from .baseline import keep_baseline
 from .summary import summarise
 
@@ -47,27 +48,31 @@ def finish(
     if not schedule.stopped:
         if keep_baseline(campaign, renew=new_baseline):
             tell(f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file.")
+        record_nights(
+            campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
+        )
         _explain(campaign, summary["findings"], shrink, tell)
         summary = summarise(campaign, today)  # with the smaller replays
     for name, text in (
         ("summary.txt", render_campaign(summary, width=100, verbose=True, colour=False) + "\n"),
         ("summary.json", json.dumps(summary, indent=1) + "\n"),
         ("junit.xml", render_campaign_junit(summary)),
-        ("report.html", render_campaign_page(summary)),
     ):
         replace_file(campaign.folder / name, text)
+    write_pages(campaign.store, summary)
     return summary
 
 
 def _explain(
     campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
 ) -> None:
-    """Shrink the replay of each finding that needs attention, and write the report of one of its runs."""
+    """Shrink the replay of each open finding that failed, and write the report of one of its runs."""
     store, seconds = campaign.store, campaign.plan.shrink
-    for each in islice((each for each in findings if each["wanting"]), MAX_FINDINGS):
+    failing = (each for each in findings if each["change"] in FAILING and each["state"] != "seeded")
+    for each in islice(failing, MAX_FINDINGS):
         name, run = each["id"], each["in_campaign"]["run"]
         try:
-            if seconds and each["simulated"] and not (store / SMALLEST / f"{name}.json").exists():
+            if seconds and each["simulated"] and Path(each["replay"]).parent != store / SMALLEST:
                 tell(f"Looking for the smallest run that shows {name}")
                 shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
             if run is not None:

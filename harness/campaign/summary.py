@@ -17,6 +17,7 @@ from ..conclusion.doubts import Doubt
 from ..conclusion.summary import summary_of
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
 from ..plugins import registry
+from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
 from ..search.extent import too_few
 from ..search.tally import SearchResult
@@ -159,6 +160,8 @@ def summarise(
         "folder": str(campaign.folder),
         "store": str(campaign.store),
         "started": campaign.record.started,
+        "before": campaign.record.before,
+        "systems": _systems(campaign),
         "runs": runs,
         "seconds": round(seconds, 1),
         "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
@@ -194,18 +197,24 @@ def _conclude(
 ) -> tuple[int, str]:
     """Return the exit code and the sentence that gives its reason."""
     wanting = [each for each in found if each.is_wanting]
-    expected = Counter(each.finding.state for each in found if not each.is_wanting)
+    expected = Counter(each.finding.state for each in found if each.night.is_failing and not each.is_wanting)
     told = f" Expected findings: {_counted(expected)}." if expected else ""
+    if quiet := Counter(each.night.words for each in found if not each.night.is_failing):
+        told += f" Earlier findings: {_counted(quiet)}."
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
     if others := sorted(excused - {each.finding.kind for each in found}):
         told += f" Their runs also had {', '.join(others)}, excused with them although its cause may differ."
     failing = len({number for each in wanting for number in each.numbers})
-    states = _counted(Counter(each.finding.state for each in wanting))
+    states = _counted(
+        Counter("overdue" if each.finding.state == "overdue" else each.night.change for each in wanting)
+    )
+    replays = sum(each.night.where is not None and bool(each.night.showed) for each in wanting)
+    also = f", and {plural(replays, 'replay')}" if replays else ""
     found_words = "finding needs" if len(wanting) == 1 else "findings need"
     summary = summary_of(
         runs,
         f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}.",
-        f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {runs:,} runs failed.",
+        f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {runs:,} runs failed{also}.",
         doubts,
         is_violated=bool(wanting),
         interrupted=interrupted,
@@ -216,6 +225,22 @@ def _conclude(
     if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
         return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{told}"
     return summary.exit_code, summary.reason + told
+
+
+def _systems(campaign: Campaign) -> list[dict[str, Any]]:
+    """Return the revision of each system, and its files that have changed since the campaign before."""
+    tested = {test.system for test in campaign.tests if not test.canary}
+    revisions = {
+        registry.find("systems", name).value.name: campaign.record.revisions.get(name, "") for name in tested
+    }
+    return [
+        {
+            "system": name,
+            "revision": revision,
+            "changed": changed_files(read_changes(changes_file(campaign.folder, name))),
+        }
+        for name, revision in sorted(revisions.items())
+    ]
 
 
 def _barely_searched(tallies: Sequence[TestCounts]) -> str:

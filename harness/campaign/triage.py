@@ -1,7 +1,7 @@
-"""Matches the failed runs of a campaign with the store's findings.
+"""Matches the failed runs and the replays of a campaign with the store's findings.
 
-The store knows when a finding was first seen and how it was marked. The plan may declare further expected
-findings, for its own campaigns only.
+The store knows when a finding was first seen, how it was marked, and what earlier nights saw of it. The plan
+may declare further expected findings, for its own campaigns only.
 """
 
 from __future__ import annotations
@@ -12,11 +12,16 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from ..compat.findings import current_id
-from ..findings.catalog import WANTING, Finding, findings, moves
+from ..findings.catalog import CLOSED, WANTING, Finding, failing_change, findings, moves
 from ..findings.fingerprint import broader_ids
 from ..findings.marks import Remark, read_remarks
+from ..findings.nights import Change, Night, read_nights
+from ..plugins import registry
 from ..report.findings import as_document, state_of
+from ..report.stored_story import read_story
 from ..store.index import Index
 
 if TYPE_CHECKING:
@@ -30,13 +35,15 @@ if TYPE_CHECKING:
 
 Subject = tuple[str, tuple[str, ...]]
 """A system and its seeded bugs."""
+NEWS_FIRST: tuple[Change, ...] = ("new", "returned", "still failing", "gone", "not seen", "not replayed")
 
 
 @dataclass(frozen=True)
 class CampaignFinding:
-    """A finding, and the runs of one campaign that showed it."""
+    """A finding that a campaign saw or replayed, and the runs of that campaign that showed it."""
 
     finding: Finding
+    """Its last night is the campaign's."""
     numbers: frozenset[int]
     """The numbers of its runs. A real run may belong to several findings."""
     of: int
@@ -53,20 +60,28 @@ class CampaignFinding:
         return len(self.numbers)
 
     @property
+    def night(self) -> Night:
+        return self.finding.nights[-1]
+
+    @property
     def is_wanting(self) -> bool:
-        """Whether it needs attention."""
-        return self.finding.state in WANTING
+        """Whether it failed, and needs attention."""
+        return self.night.is_failing and self.finding.state in WANTING
 
     def to_json(self) -> dict[str, Any]:
         """Return what `splitbrain findings --json` has, and what is true of this campaign alone."""
+        story = read_story(self.finding.replay)
         return {
             **as_document(self.finding),
             "told": state_of(self.finding),
+            "change": self.night.change,
+            "replayed": self.night.reason,
+            "brief": story.brief if story else "",
             "wanting": self.is_wanting,
             "in_campaign": {
                 "runs": self.runs,
                 "of": self.of,
-                "per_1000": round(1000 * self.runs / self.of, 3),
+                "per_1000": round(1000 * self.runs / max(self.of, 1), 3),
                 "first": self.is_first,
                 "run": None if self.run is None else str(self.run),
             },
@@ -76,7 +91,7 @@ class CampaignFinding:
 def what_was_found(
     campaign: Campaign, failing: Iterable[Run], ran: Mapping[Subject, int], today: dt.date
 ) -> tuple[list[CampaignFinding], int]:
-    """Return the findings of the failing runs, first those that need attention.
+    """Return the findings of the failing runs and of the replays, first those that need attention.
 
     Also return the number of runs that match no finding because their files were removed. `ran` counts the
     runs of each subject, and `today` decides which findings are still expected.
@@ -85,23 +100,29 @@ def what_was_found(
         UsageError: `findings.toml` is invalid.
     """
     remarks, failing = read_remarks(campaign.store), list(failing)
-    if not failing:
+    name = campaign.folder.name
+    replays = [night for night in read_nights(campaign.store) if night.campaign == name and night.reason]
+    if not failing and not replays:
         return [], 0
     with closing(Index(campaign.store)) as index:
         index.refresh(time.time_ns())
-        known, moved = findings(index, today), moves(remarks, index)
+        known, moved = findings(index, today, without=name), moves(remarks, index)
+    replayed = {moved.get(night.finding, night.finding): night for night in replays}
+    in_replays = {moved.get(each, each): night for night in replays for each in night.showed}
     groups: dict[str, list[Run]] = defaultdict(list)
     for run in failing:
-        leading, *others = (moved.get(name, name) for name in map(current_id, run.findings))
-        for name in dict.fromkeys([moved.get(run.where or "", leading), *others]):
-            groups[name].append(run)
+        leading, *others = (moved.get(each, each) for each in map(current_id, run.findings))
+        for each_id in dict.fromkeys([moved.get(run.where or "", leading), *others]):
+            groups[each_id].append(run)
     found = []
     for each in known:
-        if runs := groups.pop(each.id, None):
-            finding = _expected(each, runs, campaign.plan.known, today)
-            of = sum(ran[subject] for subject in {subject_of(run) for run in runs})
-            found.append(_found(campaign, finding, runs, of))
-    found.sort(key=lambda each: (not each.is_wanting, -each.runs))
+        runs, own, other = groups.pop(each.id, []), replayed.get(each.id), in_replays.get(each.id)
+        if runs or other or (own and (own.is_failing or each.state not in CLOSED)):
+            subjects = {subject_of(run) for run in runs} or {(each.system, ())}
+            of = sum(ran.get(subject, 0) for subject in subjects)
+            finding = _after_night(each, _night(campaign, each, own, other, runs=len(runs), of=of))
+            found.append(_found(campaign, _expected(finding, runs, campaign.plan.known, today), runs, of))
+    found.sort(key=lambda each: (not each.is_wanting, NEWS_FIRST.index(each.night.change), -each.runs))
     return found, len({run.number for runs in groups.values() for run in runs})
 
 
@@ -110,10 +131,44 @@ def subject_of(run: Run) -> Subject:
     return run.system, run.bugs
 
 
+def _night(
+    campaign: Campaign, finding: Finding, own: Night | None, other: Night | None, *, runs: int, of: int
+) -> Night:
+    """Sum up what a campaign saw of a finding: in its `own` replay, in any `other`, and in `runs` runs."""
+    revisions = campaign.record.revisions
+    tested = (name for name in revisions if registry.find("systems", name).value.name == finding.system)
+    night = own or Night(
+        finding=finding.id,
+        campaign=campaign.folder.name,
+        started=campaign.record.started,
+        revision=next((revisions[name] for name in tested), ""),
+        change="not replayed",
+        where=other.where if other else None,
+    )
+    night = structs.replace(night, runs=runs, of=of)
+    if not (runs or other or night.is_failing):
+        return night
+    if night.change in ("gone", "not seen"):
+        night = structs.replace(night, reason="Its replay passed, but another run has the same symptom.")
+    is_new = finding.first.at >= campaign.record.started
+    return structs.replace(night, change="new" if is_new else failing_change(finding))
+
+
+def _after_night(finding: Finding, night: Night) -> Finding:
+    state = finding.state
+    if night.change == "gone":
+        state = "gone"
+    elif night.is_failing and state == "gone":
+        is_known = finding.remark.known_until and night.started[:10] <= finding.remark.known_until.isoformat()
+        state = "known" if is_known else "returned"
+    return replace(finding, state=state, nights=(*finding.nights, night))
+
+
 def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -> CampaignFinding:
     stored = [run for run in runs if run.where]
     kept = min(stored, key=lambda run: (run.reason != finding.sentence, run.seconds), default=None)
-    path = campaign.store / kept.where if kept and kept.where else None
+    where = kept.where if kept else finding.nights[-1].where
+    path = campaign.store / where if where else None
     return CampaignFinding(
         finding,
         frozenset(run.number for run in runs),
@@ -127,7 +182,7 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
 def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:
     """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
     said = _said(finding, runs, known)
-    if not said or finding.state not in ("new", "overdue"):
+    if not said or finding.state not in WANTING or finding.remark.fixed_by:
         return finding
     until = min(each.until for each in said)
     why = ", ".join(dict.fromkeys(each.why for each in said if each.why))
@@ -144,5 +199,5 @@ def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list
     ]:
         return named
     by_kind = {each.kind: each for each in known if each.system == finding.system}
-    kinds = {kind for run in runs for kind in run.kinds}
+    kinds = {kind for run in runs for kind in run.kinds} or {finding.kind}
     return [by_kind[each] for each in sorted(kinds)] if kinds <= by_kind.keys() else []

@@ -2,6 +2,10 @@
 
 Every job does the same: a run on real processes and, if possible, a search in simulation; or else a campaign.
 It then writes reports whatever the outcome, and fails by the exit codes of the tests.
+
+A push starts with an empty store and fixed seeds, so that only a change of the code changes its result. A
+night takes new seeds, and the store of the night before from the service's cache, and replays its open
+findings.
 """
 
 from __future__ import annotations
@@ -12,19 +16,33 @@ import re
 import shlex
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
+from zlib import crc32
 
-from ..errors import UsageError
+from ..errors import UNKNOWN, UsageError
 from ..plugins.allowed_code import allowing
 from ..support.guests import PASSWORD
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from .needs import Needs
 
 STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
 EXPORT = f"splitbrain serve --store {STORE} --export {PAGES}"
+IF_STORED = f"test ! -d {STORE} ||"
+"""Begins a command that needs a store. The first night has none, and nor has a job whose run was refused."""
+SEED = '--seed "${SEED:-0}"'
+SEEDS_A_NIGHT = "000000"
+"""The first seed of a night is the job's number, followed by these digits."""
+BEGAN = "BEGAN"
+"""The variable with the time at which a night's job began. The runs before that are of other nights."""
+JOURNAL_DAYS = 14
+"""Passing runs and the lines of campaigns are kept for so long. Failures stay."""
+_PRUNE_AND_EXPORT = (
+    f"{IF_STORED} splitbrain runs prune --store {STORE} --older-than {JOURNAL_DAYS}d",
+    f"{EXPORT} --allow .",
+)
 USUAL_PYTHON = "3.12"
 WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
 """The end of a wheel's name says where it installs, as in `-cp311-cp311-linux_x86_64.whl`."""
@@ -32,22 +50,28 @@ JOB_PLATFORM = re.compile(r"any|(?:many)?linux\w*_x86_64")
 INDEX = "PIP_INDEX_URL"
 BY_NAME = re.compile(r"splitbrain\s*(\[[^\]]*\])?\s*([<>=!~][^@/]*)?", re.IGNORECASE)
 ALWAYS = "if: ${{ !cancelled() }}"
+AT_NIGHT = "github.event_name == 'schedule'"
 GITHUB_MINUTES = 360
 """GitHub ends a job on its own runners after this long, whatever its timeout."""
+
+
+class Tested(NamedTuple):
+    """A system of a job. `search_options` are for `explore`, and None if it is not searched."""
+
+    system: str
+    search_options: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True)
 class Job:
     """`install` is what pip gets for splitbrain, `setup` the user's commands, `options` go to `run`."""
 
-    system: str
+    systems: tuple[Tested, ...]
     needs: Needs
     install: str
     seconds: float
     setup: tuple[str, ...] = ()
     options: tuple[str, ...] = ()
-    search_options: tuple[str, ...] = ()
-    """For `explore`."""
 
     name: ClassVar[str] = "splitbrain"
     on_push: ClassVar[bool] = True
@@ -71,9 +95,14 @@ class Job:
         return f"python:{self.python}-bookworm"
 
     @property
+    def cache_key(self) -> str:
+        """It tells the store of this job from those of the repository's other jobs."""
+        return f"{self.name}-{crc32(' '.join(each.system for each in self.systems).encode()):08x}"
+
+    @property
     def minutes(self) -> int:
         """How long the job may take."""
-        return max(60, 30 + math.ceil(2 * self.seconds / 60))
+        return max(60, 30 + math.ceil(2 * len(self.systems) * self.seconds / 60))
 
     def preparation(self) -> list[str]:
         """Return the commands that prepare a fresh machine."""
@@ -87,24 +116,44 @@ class Job:
 
     def command(self) -> tuple[str, ...]:
         """Return the arguments with which a user would test the system."""
-        return ("run", self.system, *self.options)
+        return ("run", self.systems[0].system, *self.options)
+
+    def replays(self) -> str:
+        """Return the command that replays the open findings. One that is merely not seen fails no job."""
+        words = _join(
+            "splitbrain", "findings", "replay", "--store", STORE, *allowing((".", *self.needs.endpoints))
+        )
+        return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
 
     def tests(self) -> dict[str, str]:
-        """Return the commands that test the system, by the name of their step."""
+        """Return the commands that test the systems, by the name of their step."""
         seconds, store = f"{self.seconds:g}", ("--store", STORE)
         is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
-        run = (self.system, *(() if is_timed else ("--time-limit", seconds)), *store, *self.options)
-        tests = {"Run it on real processes": _join("splitbrain", "run", *run)}
-        if self.needs.simulated:
-            tests["Search simulated runs"] = _join(
-                "splitbrain", "explore", self.system, "--time", seconds, *store, *self.search_options
-            )
+        limit = () if is_timed else ("--time-limit", seconds)
+
+        def command(words: Sequence[str], options: Sequence[str]) -> str:
+            # The user's options come last, so that a `--seed` among them counts.
+            return f"{_join('splitbrain', *words, *store)} {SEED} {_join(*options)}".rstrip()
+
+        tests = {}
+        for number, (system, search_options) in enumerate(self.systems, 1):
+            name = "it" if len(self.systems) == 1 else _step_name(system, number, self.systems)
+            tests[f"Run {name} on real processes"] = command(("run", system, *limit), self.options)
+            if search_options is not None:
+                tests[f"Search {name} in simulation"] = command(
+                    ("explore", system, "--time", seconds), search_options
+                )
         return tests
 
     def reports(self, service: str) -> list[str]:
-        """Return the commands that write the JUnit report, the pages and GitHub's annotations."""
-        listed = f"splitbrain runs --store {STORE} --format"
-        return [*[f"{listed} github"] * (service == "github"), f"{listed} junit > {JUNIT}", EXPORT]
+        """Return the commands that explain failures, and write JUnit, pages and GitHub's annotations."""
+        listed = f'splitbrain runs --store {STORE} --since "${{{BEGAN}:-1d}}" --format'
+        return [
+            f"{IF_STORED} splitbrain findings shrink --store {STORE} --allow .",
+            *[f"{listed} github"] * (service == "github"),
+            f"{listed} junit > {JUNIT}",
+            *_PRUNE_AND_EXPORT,
+        ]
 
     def warnings(self, service: str) -> Iterator[str]:
         """Yield a sentence for each thing that the user has to do before the job can work."""
@@ -129,33 +178,33 @@ class Job:
         if not self.setup:
             for each in self.needs.others:
                 yield f"The job needs {each}; install or build it with --setup COMMAND."
-        for path in (self.system, self.install):
+        for path in (*(each.system for each in self.systems), self.install):
             if path.startswith(("/", "~", "../", "file:")):
                 yield f"{path} is outside this folder, so a job may not have it."
 
 
 class CampaignJob(Job):
-    """`system` is a campaign's plan, `seconds` its length or 0 if it has none; `options` go to `campaign`."""
+    """Its one system is a campaign's plan, `seconds` its length or 0; `options` go to `campaign`."""
 
     name = "splitbrain-campaign"
     on_push = False
 
     @property
     def minutes(self) -> int:
-        """How long the job may take, with installing before and shrinking after the runs."""
-        return 45 + math.ceil(self.seconds / 60) if self.seconds else GITHUB_MINUTES
+        """How long the job may take, with installing and replaying before, and shrinking after the runs."""
+        return 60 + math.ceil(self.seconds / 60) if self.seconds else GITHUB_MINUTES
 
     def command(self) -> tuple[str, ...]:
         """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
-        return ("campaign", self.system, *allowing((".", *self.needs.endpoints)), *self.options)
+        return ("campaign", self.systems[0].system, *allowing((".", *self.needs.endpoints)), *self.options)
 
     def tests(self) -> dict[str, str]:
         """Return the command that runs the campaign."""
-        return {"Run the campaign": _join("splitbrain", *self.command(), "--store", STORE)}
+        return {"Run the campaign": _join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)}
 
     def reports(self, service: str) -> list[str]:  # noqa: ARG002  the same everywhere
-        """Return the commands that keep the campaign's own report, which knows what is expected to fail."""
-        return [f"cp {STORE}/campaigns/*/junit.xml {JUNIT}", EXPORT]
+        """Return the commands that write the pages. The campaign has explained its failures itself."""
+        return [*_PRUNE_AND_EXPORT]
 
     def warnings(self, service: str) -> Iterator[str]:
         """Yield a sentence for each thing that the user has to do before the job can work."""
@@ -179,14 +228,17 @@ def github(job: Job, _file: str) -> str:
             [],
             ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"'],
         )
-    if job.needs.endpoints:
-        machine += ["env:", f"  {PASSWORD}: ${{{{ secrets.{PASSWORD} }}}}"]
-    steps.append("- name: Install")
+    variables = [f"  {PASSWORD}: ${{{{ secrets.{PASSWORD} }}}}"] * bool(job.needs.endpoints)
+    if job.on_push:
+        night = f"format('{{0}}{SEEDS_A_NIGHT}', github.run_number)"
+        variables.append(f"  SEED: ${{{{ {AT_NIGHT} && {night} || '0' }}}}")
+    machine += ["env:", *variables] if variables else []
+    # Before any step that may fail, or the job would save an empty store in place of this one.
+    steps = [*_github_cache(job, "restore"), *steps, "- name: Install"]
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
     steps += _script(*job.preparation())
-    for number, (name, command) in enumerate(job.tests().items()):
-        steps += [f"- name: {name}", *([f"  {ALWAYS}"] if number else []), f"  run: {_yaml(command)}"]
+    steps += _github_tests(job)
     when, event = ("on every push", "push") if job.on_push else ("by hand", "workflow_dispatch")
     return _text(
         f"# Runs {when} and each night. Written by `splitbrain ci github`; it is yours to change.",
@@ -197,27 +249,73 @@ def github(job: Job, _file: str) -> str:
         *_indent(4, "runs-on: ubuntu-latest", f"timeout-minutes: {job.minutes}", *machine, "steps:"),
         *_indent(6, "- uses: actions/checkout@v7", *steps, "- name: Report", f"  {ALWAYS}"),
         *_indent(6, *_script(*job.reports("github"))),
+        *_indent(6, *_github_cache(job, "save")),
         *_indent(6, "- uses: actions/upload-artifact@v7", f"  {ALWAYS}", "  with:"),
         *_indent(10, "name: splitbrain", "path: |", f"  {STORE}", f"  {PAGES}", f"  {JUNIT}"),
     )
 
 
+def _github_tests(job: Job) -> list[str]:
+    steps = []
+    if job.on_push:
+        began = f'{IF_STORED} echo "{BEGAN}=$(date -u +%FT%TZ)" >> "$GITHUB_ENV"'
+        steps += ["- name: Replay the open findings", f"  if: {AT_NIGHT}", *_script(began, job.replays())]
+    for name, command in job.tests().items():
+        steps += [f"- name: {name}", *[f"  {ALWAYS}"] * job.on_push, f"  run: {_yaml(command)}"]
+    return steps
+
+
+def _github_cache(job: Job, action: str) -> list[str]:
+    """Return the step that restores or saves the store.
+
+    `actions/cache` itself would save nothing after a failure. An entry can't be changed, so each job saves
+    one of its own, and restores the newest whose key begins alike.
+    """
+    conditions = [*["!cancelled()"] * (action == "save"), *[AT_NIGHT] * job.on_push]
+    prefix = f"{job.cache_key}-"
+    return [
+        f"- name: {action.capitalize()} the findings of the nights",
+        *([f"  if: ${{{{ {' && '.join(conditions)} }}}}"] if conditions else []),
+        f"  uses: actions/cache/{action}@v6",
+        "  with:",
+        f"    path: {STORE}",
+        f"    key: {prefix}${{{{ github.run_id }}}}-${{{{ github.run_attempt }}}}",
+        *[f"    restore-keys: {prefix}"] * (action == "restore"),
+    ]
+
+
 def gitlab(job: Job, _file: str) -> str:
     """Return a job for GitLab CI."""
     tests = [f"{command} || code=$?" for command in job.tests().values()]
-    script = [*job.preparation(), "code=0", *tests, *job.reports("gitlab"), "exit $code"]
-    rules = ["rules:", *(f'  - if: $CI_PIPELINE_SOURCE == "{each}"' for each in ("schedule", "web"))]
+    first = f"code=0; {job.replays()} || code=1" if job.on_push else "code=0"
+    script = [*job.preparation(), first, *tests, *job.reports("gitlab"), "exit $code"]
     return _text(
         f"# Runs {'on every push' if job.on_push else 'by hand'}, and on a schedule if the project has one.",
         *["# The runner must be privileged: the job makes namespaces."] * job.needs.privileged,
         "# Written by `splitbrain ci gitlab`; it is yours to change.",
         f"{job.name}:",
-        *_indent(2, *(() if job.on_push else rules)),
+        *_indent(2, *_gitlab_nights(job)),
         *_indent(2, f"image: {job.image}", f"timeout: {job.minutes} minutes", "script:"),
         *_indent(4, *(f"- {_yaml(command)}" for command in script)),
         *_indent(2, "artifacts:", "  when: always", "  paths:", f"    - {STORE}", f"    - {PAGES}"),
         *_indent(4, "reports:", f"  junit: {JUNIT}"),
     )
+
+
+def _gitlab_nights(job: Job) -> list[str]:
+    """Return when a job runs, and how it keeps its store. By default a failed job would save no cache."""
+    scheduled = '  - if: $CI_PIPELINE_SOURCE == "schedule"'
+    cache = ["  paths:", f"    - {STORE}", "  when: always"]
+    if not job.on_push:
+        by_hand = '  - if: $CI_PIPELINE_SOURCE == "web"'
+        return ["rules:", scheduled, by_hand, "cache:", f"  key: {job.cache_key}", *cache]
+    return [
+        *("variables:", '  SEED: "0"', f"  {BEGAN}: $CI_JOB_STARTED_AT", "  POLICY: pull"),
+        *("rules:", scheduled, "    variables:"),
+        *_indent(6, f"SEED: ${{CI_PIPELINE_IID}}{SEEDS_A_NIGHT}", "POLICY: pull-push"),
+        '  - if: $CI_PIPELINE_SOURCE != "merge_request_event"',
+        *("cache:", f"  key: {job.cache_key}-$CI_PIPELINE_SOURCE", "  policy: $POLICY", *cache),
+    ]
 
 
 def container(job: Job, file: str) -> str:
@@ -251,6 +349,13 @@ def from_here(name: str) -> str:
     """Return a path, or a "path:Class", relative to this folder if it is inside: a job has another one."""
     here = f"{Path.cwd()}/"
     return f"./{name.removeprefix(here)}" if name.startswith(here) else name
+
+
+def _step_name(system: str, number: int, systems: Sequence[Tested]) -> str:
+    """Return a system's name for a step, which needs no quotes and holds no expression."""
+    names = [re.split(r"[/:]", each.system)[-1] for each in systems]
+    name = re.split(r"[/:]", system)[-1]
+    return name if re.fullmatch(r"[\w.-]+", name) and names.count(name) == 1 else f"system {number}"
 
 
 def _join(*words: str) -> str:

@@ -62,8 +62,10 @@ class VerbGroup(click.Group):
             )
         loaded = getattr(import_module(f"splitbrain.cli.{_module(cmd_name)}"), cmd_name)
         assert isinstance(loaded, click.Command)
-        if cmd_name in VERBS_WITH_ALLOW and ALLOW not in loaded.params:
-            loaded.params.append(ALLOW)
+        inner = getattr(loaded, "commands", {})
+        for each in (loaded, *(inner[name] for name in VERBS_WITH_ALLOW if name in inner)):
+            if cmd_name in VERBS_WITH_ALLOW and ALLOW not in each.params:
+                each.params.append(ALLOW)
         if cmd_name not in TOPICS:
             loaded.epilog = f"\b\nExample:\n  $ splitbrain {cmd_name} {VERBS[cmd_name].example}".rstrip()
         return loaded

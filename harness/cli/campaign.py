@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 import click
 
 from ..campaign.cluster import RECONNECT_SECONDS
+from ..campaign.dry_run import outline_of
 from ..campaign.execute import conduct, open_campaign
 from ..campaign.results import finish
-from ..report.campaign import CampaignLine, render_campaign
+from ..errors import VALID
+from ..report.campaign import CampaignLine, render_campaign, render_campaign_junit, render_dry_run
+from ..support.typed_json import replace_file
 from ..support.workers import cores
 from .findings import shrink_finding
 from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
@@ -44,6 +47,8 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Make this campaign's measurements the baseline for later ones.",
 )
+@click.option("--dry-run", is_flag=True, help="Only check PLAN, and list what would be run.")
+@click.option("--junit", type=FILE, metavar="OUT.xml", help="Write the JUnit report there too.")
 @store_option
 @verbose_option
 @json_option
@@ -56,6 +61,8 @@ def campaign(
     cluster_wait: float,
     new_baseline: bool,
     json_output: bool,
+    dry_run: bool = False,
+    junit: Path | None = None,
 ) -> int:
     """Run the tests of the campaign file PLAN.
 
@@ -65,10 +72,16 @@ def campaign(
         [[tests]]
         system = ["raft", "kv"]
 
+    It first replays the open findings of earlier nights, and reports each as still failing or gone.
+
     If it is interrupted or killed, the same command resumes it. The results are in STORE/campaigns, as text,
     JSON, JUnit XML and a page. Exit code 1 means an unexpected finding. docs/campaigns.md describes the file.
     """  # noqa: D301  click takes the character itself for "don't wrap"
     opened = open_campaign(plan, store, datetime.now(UTC))
+    if dry_run:
+        outline = outline_of(opened)
+        emit(json.dumps(outline) if json_output else render_dry_run(outline))
+        return VALID
     if opened.remark:
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
@@ -87,5 +100,7 @@ def campaign(
             opened, jobs=jobs, cluster=cluster, progress=progress, cluster_wait=cluster_wait, tell=line.tell
         )
     summary = finish(opened, schedule, new_baseline=new_baseline, shrink=shrink_finding, tell=line.tell)
+    if junit is not None:
+        replace_file(junit, render_campaign_junit(summary))
     emit(json.dumps(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
     return int(summary["exit_code"])

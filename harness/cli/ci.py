@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import os
+from itertools import takewhile
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from ..ci.campaigns import is_plan, needs_of_plan
-from ..ci.jobs import SERVICES, CampaignJob, Job, from_here
-from ..ci.needs import installed_from, needs_of, refusal, search_options
+from ..ci.jobs import SERVICES, CampaignJob, Job, Tested, from_here
+from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
 from ..spec.options import with_settings
@@ -17,12 +19,25 @@ from ..support.guests import refuse_secrets
 from ..support.typed_json import replace_file
 from .campaign import campaign
 from .options import FILE, emit, time_option
-from .run import run
+from .run import refuse_extra_arguments, run
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+AFTER_DASHES = "splitbrain.after_dashes"
 
 
-@click.command()
+class _Command(click.Command):
+    """Remembers how many words follow `--`, which click drops. They are options, and the others systems."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[AFTER_DASHES] = len(args) - args.index("--") - 1 if "--" in args else 0
+        return super().parse_args(ctx, args)
+
+
+@click.command(cls=_Command)
 @click.argument("provider", type=click.Choice(["github", "gitlab", "container"]))
-@click.argument("system")
+@click.argument("system", metavar="SYSTEM...")
 @click.argument("options", nargs=-1, metavar="[-- RUN OPTIONS]")
 @click.option(
     "--install",
@@ -52,39 +67,38 @@ def ci(
     seconds: float,
     output: Path | None,
 ) -> None:
-    """Write a CI job that tests SYSTEM, or a file that builds a container with splitbrain.
+    """Write a CI job that tests each SYSTEM, or a file that builds a container with splitbrain.
 
     SYSTEM is what `splitbrain run` takes, and RUN OPTIONS are passed on to it. The job installs what the
-    system needs, runs it on real processes, searches simulated runs if it can be simulated, and keeps runs,
-    pages and a JUnit report. If SYSTEM is the plan of a campaign, the job runs that each night, and the
-    options are those of `splitbrain campaign`.
+    systems need, runs each on real processes, searches simulated runs if it can be simulated, and keeps runs,
+    pages and a JUnit report. A push has fixed seeds. A night has new ones, and replays the open findings. If
+    SYSTEM is the plan of a campaign, the job runs that each night, and the options are those of `splitbrain
+    campaign`.
     """
-    # Parse the options now, so that a mistake doesn't wait for the first CI job.
-    command, kind = (campaign, CampaignJob) if is_plan(system) else (run, Job)
-    names = click.get_current_context().help_option_names  # click keeps the first that a command is given
-    parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
-    refuse_secrets(parsed.params.get("at", ()), "A job's file")
-    asked = with_settings(parsed.params)
-    searched = None
-    if command is campaign:
+    systems, options = _systems_and_options(system, options)
+    plans = list(filter(is_plan, systems))
+    if plans and len(systems) > 1:
+        raise UsageError(
+            f"{plans[0]} is a campaign, which needs a job of its own; add the systems to that file."
+        )
+    asked = {name: _parameters(campaign if plans else run, name, options) for name in systems}
+    needed: dict[str, Needs] = {}
+    if plans:
         needs, seconds = needs_of_plan(Path(system))
+        tested = [Tested(from_here(system))]
     else:
-        found = registry.find("systems", system)
-        needs = needs_of(found, asked["on"], asked["settings"], asked["faults"], asked["plan"])
-        searched = search_options(found, asked)
-        if searched is None:
-            needs = needs._replace(simulated=False)
+        tested = []
+        for name, given in asked.items():
+            found = registry.find("systems", name)
+            needed[name] = needs_of(found, given["on"], given["settings"], given["faults"], given["plan"])
+            tested.append(
+                Tested(from_here(name), search_options(found, given) if needed[name].simulated else None)
+            )
+        needs = needs_of_all(list(needed.values()))
     if install and not install.startswith((".", "/", "~")) and os.path.exists(install):  # noqa: PTH110  it never raises
         install = f"./{install}"  # pip would fetch a package of that name
-    job = kind(
-        from_here(system),
-        needs,
-        from_here(install or installed_from()),
-        seconds,
-        setup,
-        options,
-        searched or (),
-    )
+    kind = CampaignJob if plans else Job
+    job = kind(tuple(tested), needs, from_here(install or installed_from()), seconds, setup, options)
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))
@@ -97,5 +111,34 @@ def ci(
     emit(text.rstrip("\n") if str(output) == "-" else str(target))
     for warning in job.warnings(provider):
         click.echo(warning, err=True)
-    if command is run and provider != "container" and (why := refusal(asked, seconds, needs)):
-        click.echo(f"The job's run will be refused: {why}", err=True)
+    for name in needed if provider != "container" else ():
+        if why := refusal(asked[name], seconds, needed[name]):
+            click.echo(f"The job's run of {name} will be refused: {why}", err=True)
+
+
+def _systems_and_options(system: str, rest: Sequence[str]) -> tuple[list[str], tuple[str, ...]]:
+    """Tell further systems from options. After a program, a word that names no system is its argument."""
+    before_dashes = rest[: max(0, len(rest) - click.get_current_context().meta.get(AFTER_DASHES, 0))]
+    is_program = (
+        "/" in system and ":" not in system and not system.lower().endswith((".toml", ".yaml", ".yml"))
+    )
+    more = list(takewhile(lambda word: not is_program or _is_system(word), before_dashes))
+    return list(dict.fromkeys([system, *more])), tuple(rest[len(more) :])
+
+
+def _is_system(word: str) -> bool:
+    try:
+        registry.find("systems", word)
+    except UsageError:
+        return False
+    return True
+
+
+def _parameters(command: click.Command, system: str, options: Sequence[str]) -> dict[str, Any]:
+    """Parse a job's command now, so that a mistake doesn't wait for the first CI job."""
+    names = click.get_current_context().help_option_names  # click keeps the first that a command is given
+    parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
+    refuse_secrets(parsed.params.get("at", ()), "A job's file")
+    if command is run:
+        refuse_extra_arguments(system, parsed.params["arguments"])
+    return with_settings(parsed.params)

@@ -1,15 +1,17 @@
-"""`splitbrain findings`: lists, marks, merges, splits and shrinks the findings of a store."""
+"""`splitbrain findings`: lists, marks, merges, splits, shrinks and replays the findings of a store."""
 
 from __future__ import annotations
 
 import json
+import shlex
 from contextlib import contextmanager
 from datetime import UTC, date, datetime
+from time import process_time
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import UsageError
+from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..findings.catalog import SMALLEST, WANTING, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
 from ..findings.marks import change_remark
@@ -17,8 +19,10 @@ from ..plugins.revisions import commit_of
 from ..report import findings as report
 from ..report.findings import state_of
 from ..store.index import Index, Query
+from ..support.typed_json import to_json
 from .options import emit, json_option, store_option, time_option
 from .runs import open_index
+from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -148,18 +152,24 @@ def split(name: str, what: tuple[str, ...], store: Path) -> None:
 
 @findings.command()
 @click.argument("names", metavar="[ID]...", nargs=-1)
-@time_option("Seconds per finding.", default=DEFAULT_SHRINK_SECONDS)
+@time_option("Processor seconds per finding.", default=DEFAULT_SHRINK_SECONDS)
 @store_option
 def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
     """Shrink the replay files of findings [default: all that need attention].
 
-    Only simulated findings can be shrunk. The results are in the folder `findings` of the store.
+    Only simulated findings can be shrunk. The results are in the folder `findings` of the store, and each is
+    printed with its story and its handlers.
     """
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or [each for each in found if each.state in WANTING]
     for finding in chosen:
-        if finding.repeated is None:
-            emit(f"{finding.id}: {shrink_finding(store, finding, seconds)}")
+        if finding.is_simulated:
+            try:
+                emit(report.render_shrunk(finding, shrink_finding(store, finding, seconds)))
+            except UsageError as error:
+                if names:
+                    raise
+                click.echo(f"{finding.id}: {error}", err=True)  # it may have been fixed
         elif names:
             raise UsageError(
                 f"{finding.id} was seen on real processes only; `splitbrain replay {finding.replay} --on sim "
@@ -167,22 +177,61 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
             )
 
 
+@findings.command()
+@click.argument("names", metavar="[ID]...", nargs=-1)
+@store_option
+@json_option
+def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
+    """Replay findings on today's code, as a campaign does first [default: all that are open].
+
+    Exit 1: one that needs attention fails. 2: none fails, but one could not be shown to be gone. 0: all are
+    gone, or expected.
+    """
+    from ..campaign.retests import Retest, is_worth_replaying, replay_finding  # noqa: PLC0415  it simulates
+
+    with open_findings(store) as (_, found):
+        chosen = [find(found, each) for each in names] or list(filter(is_worth_replaying, found))
+    nights = []
+    for finding in chosen:
+        say_which_code(finding.replay)
+        night = replay_finding(store, Retest(finding))
+        nights += [night] if night else []
+        if not json_output:
+            emit(
+                f"{finding.id}: {night.words}. {night.reason}"
+                if night
+                else f"{finding.id}: {state_of(finding)}"
+            )
+    failed = {name for night in nights for name in (*night.showed, *[night.finding] * night.is_failing)}
+    with open_findings(store) as (_, found):
+        wanting = {name for each in found if each.state in WANTING for name in (each.id, *each.also)}
+    if json_output:
+        emit(json.dumps({"findings": to_json(nights)}))
+    elif not chosen:
+        emit("No finding is open.")
+    if failed & wanting:
+        return INVALID
+    return UNKNOWN if any(night.finding in wanting for night in nights) else VALID
+
+
 def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
     """Make the replay of a finding that was seen in simulation smaller; return where it is.
+
+    `seconds` are processor time, so that a busy machine gets as far as an idle one.
 
     Raises:
         UsageError: it doesn't show the finding any more.
     """
     from ..report.simulated_failure import write_failure  # noqa: PLC0415  only shrinking simulates
-    from ..shrink.shrinker import processors  # noqa: PLC0415  as above
     from ..shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
     from .shrink import case_to_shrink  # noqa: PLC0415  as above
 
     output, case = store / SMALLEST / f"{finding.id}.json", case_to_shrink(finding.replay)
-    shrunk = make_small(case, finding.kind, alike=True, seconds=seconds, workers=processors())
+    shrunk = make_small(case, finding.kind, alike=True, seconds=seconds, clock=process_time)
     write_failure(shrunk.case, output)
     if not shrunk.complete:
-        click.echo(f"Stopped after {seconds:g} s; `splitbrain shrink {output}` continues.", err=True)
+        again = shlex.join(["splitbrain", "findings", "shrink", finding.id, "--store", str(store)])
+        click.echo(f"Stopped after {seconds:g} s; `{again}` continues.", err=True)
     return output
 
 

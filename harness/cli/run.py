@@ -67,11 +67,16 @@ def run(
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
     from ..spec.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
 
-    if arguments and (":" in options["system"] or "/" not in options["system"]):
-        raise click.UsageError(f"Got unexpected extra argument ({arguments[0]})")
+    refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
     prepared = prepare(RunOptions(**options, hosts=find_hosts(hosts, listed)))
     return show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0].exit_code
+
+
+def refuse_extra_arguments(system: str, arguments: tuple[str, ...]) -> None:
+    """Raise a usage error if a system that is no program is given arguments."""
+    if arguments and (":" in system or "/" not in system):
+        raise click.UsageError(f"Got unexpected extra argument ({arguments[0]})")
 
 
 def find_hosts(named: tuple[str, ...], listed: Path | None) -> tuple[NamedHost, ...]:

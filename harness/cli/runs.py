@@ -13,8 +13,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import UsageError
+from ..findings.catalog import findings, runs_of
 from ..report import runs as report
 from ..report.runs import describe, differences
+from ..report.stored_story import read_story
 from ..report.text import render_table
 from ..store.directory import RunDirectory, is_run
 from ..store.index import VERDICTS, Index, Query
@@ -117,6 +119,8 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
         everything = form in ("junit", "github")
         found = index.find(query, limit=-1 if everything else limit)
         counted = index.count(query, "verdict")
+        if everything:
+            found = _with_stories(index, found)
     counts = {verdict: counted.get((verdict,), 0) for verdict in VERDICTS}
     if form == "json":
         emit("\n".join(map(json.dumps, found)))
@@ -124,6 +128,16 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
         emit(report.render_annotations(found), commands=True)
     else:
         emit(report.render_junit(found) if form == "junit" else report.render_runs(found, counts, str(store)))
+
+
+def _with_stories(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Give each failing run the brief story of its finding, if that was shrunk."""
+    stories: dict[str, str] = {}
+    for finding in findings(index, datetime.now(UTC).date()):
+        if (story := read_story(finding.replay)) and story.brief:
+            told = f"The smallest run of its finding, {finding.id}:\n\n{story.brief}\n\n{finding.command}"
+            stories |= {run["path"]: told for run in runs_of(index, finding)}
+    return [{**run, "story": stories.get(run["path"], "")} for run in runs]
 
 
 @runs.command()
@@ -163,7 +177,10 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
 )
 @click.option("--dry-run", is_flag=True, help="Only count what would be removed.")
 def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run: bool) -> None:
-    """Remove old runs. Invalid and unreadable ones stay, and so does each system's latest."""
+    """Remove old runs. Invalid and unreadable ones stay, and so does each system's latest.
+
+    The journals of old campaigns are reduced to counts.
+    """
     if older_than is None and keep_size is None:
         raise UsageError("Choose the runs to remove with --older-than 30d, --keep-size 10GB, or both.")
     with open_index(store) as index:
@@ -172,8 +189,13 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
         for each in chosen:
             if not dry_run:
                 shutil.rmtree(store / each["path"], ignore_errors=True)
+        freed = sum(each["bytes"] or 0 for each in chosen)
+        if older_than is not None:
+            from ..campaign.execute import finished_before  # noqa: PLC0415  a list of runs needs neither
+            from ..campaign.journal import fold_journal  # noqa: PLC0415  as above
+
+            freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
         index.refresh(time.time_ns())
-    freed = sum(each["bytes"] or 0 for each in chosen)
     done = "would be removed" if dry_run else "were removed"
     emit(f"{len(chosen):,} of {len(every):,} runs {done}, {freed / 10**6:,.0f} MB.")
 

@@ -1,13 +1,17 @@
 """The catalog of a store's findings: failures grouped by fingerprint, counted, with their marks.
 
 Findings are not stored. They are derived from the index, from the journals of runs that left no directory,
-and from `findings.toml` (`marks.py`), so they stay right after a store is pruned, copied or edited.
+from `findings.toml` (`marks.py`) and from what their replays showed (`nights.py`). So they stay right after a
+store is pruned, copied or edited.
 """
 
 from __future__ import annotations
 
 import datetime as dt
 import json
+import shlex
+import time
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -16,8 +20,10 @@ from ..compat.findings import current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
 from ..store.index import Index
+from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .fingerprint import UNDER, broader_ids
 from .marks import Remark, change_remark, read_remarks
+from .nights import Change, Night, last_gone, read_nights
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -25,13 +31,11 @@ if TYPE_CHECKING:
 
 SMALLEST = "findings"
 """The folder of a store with the smallest replay file of each finding that was shrunk."""
-STATES = ("new", "returned", "overdue", "known", "fixed", "seeded")
-"""Those that need attention come first. `overdue`: known until a day that has passed. `seeded`: seen only
-with a seeded bug."""
+STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
+"""Those that need attention come first. `overdue`: known until a day that has passed. `gone`: its replay has
+passed, and no run has shown it since. `seeded`: seen only with a seeded bug."""
 WANTING = STATES[:3]
-
-REPLAY = "replay.json"
-"""The replay file in the run directory of a simulated run."""
+CLOSED = ("gone", "fixed")
 
 MOVED = (
     "DROP TABLE IF EXISTS temp.found",
@@ -40,12 +44,12 @@ MOVED = (
     """
     CREATE TEMP TABLE found AS
     SELECT coalesce(run.finding, shape.finding, runs.finding) AS finding, path, system, backend, bugs,
-        revision, started, operations, cause, shape, sentence
+        revision, started, operations, is_replay, cause, shape, sentence
     FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
     WHERE runs.finding <> ''
     UNION ALL
     SELECT coalesce(moved.finding, json_extract(other.value, '$.id')), runs.path, system, backend, bugs,
-        revision, started, operations, json_extract(other.value, '$.kind'),
+        revision, started, operations, is_replay, json_extract(other.value, '$.kind'),
         json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence')
     FROM runs JOIN json_each(other_findings) other
         LEFT JOIN moved ON what = json_extract(other.value, '$.id')
@@ -59,22 +63,26 @@ SELECT finding FROM runs WHERE finding <> ''
 UNION SELECT json_extract(value, '$.id') FROM runs JOIN json_each(other_findings) WHERE finding <> ''
 """
 COUNT = """
-SELECT finding, bugs, revision, count(DISTINCT path) AS runs, min(started) AS first, max(started) AS last
-FROM found GROUP BY finding, bugs, revision
+SELECT finding, bugs, revision, is_replay, count(DISTINCT path) AS runs, min(started) AS first,
+    max(started) AS last
+FROM found GROUP BY finding, bugs, revision, is_replay
 UNION ALL
-SELECT coalesce(moved.finding, others.finding), bugs, revision, runs, first, last
+SELECT coalesce(moved.finding, others.finding), bugs, revision, 0, runs, first, last
 FROM others LEFT JOIN moved ON what = others.finding WHERE others.finding <> ''
 """
 """How often each finding was seen, by what may explain it."""
 TOTALS = """
 SELECT system, bugs, runs FROM totals WHERE fault = '' AND verdict NOT IN ('damaged', 'running')
 UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
+UNION ALL SELECT system, bugs, -count(*) FROM runs
+    WHERE is_replay AND verdict NOT IN ('damaged', 'running') GROUP BY system, bugs
 """
 EASIEST = """
-SELECT finding, path, backend, sentence, min(operations + CASE backend WHEN 'sim' THEN 0 ELSE 1e9 END)
+SELECT finding, path, backend, bugs, sentence,
+    min(operations + 1e9 * is_replay + 2e9 * (backend <> 'sim') + 4e9 * (bugs <> ''))
 FROM found GROUP BY finding
 """
-"""The run of each finding that is repeated first: a simulated one, and the shortest."""
+"""The run of each finding that is repeated first: one without a seeded bug, simulated, and short."""
 ALIKE = """
 SELECT other.path, found.finding
 FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
@@ -103,7 +111,7 @@ class Finding:
     state: str
     remark: Remark
     runs: int
-    """In how many runs it was seen."""
+    """In how many runs it was seen. Replays count only if nothing else has shown it."""
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     first: Sighting
@@ -117,6 +125,13 @@ class Finding:
     replay is simulated, and shows it each time."""
     also: tuple[str, ...] = field(default=())
     """The IDs of findings that were merged into this one."""
+    nights: tuple[Night, ...] = ()
+    """What campaigns and its replays saw of it, the oldest first."""
+
+    @property
+    def is_simulated(self) -> bool:
+        """Whether its replay is simulated."""
+        return self.repeated is None
 
     @property
     def per_1000(self) -> float:
@@ -126,18 +141,25 @@ class Finding:
     @property
     def command(self) -> str:
         """The command that shows it again."""
-        return f"splitbrain replay {self.replay}"
+        return shlex.join(["splitbrain", "replay", str(self.replay)])
 
 
-def findings(index: Index, today: dt.date) -> list[Finding]:
+def findings(index: Index, today: dt.date, *, without: str | None = None) -> list[Finding]:
     """Return the findings of a store, first those that need attention, then the most frequent.
+
+    The night of the campaign `without` is left out. That is for the campaign itself, which has yet to sum it
+    up.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
     """
     remarks = read_remarks(index.store)
     ask = index.ask
-    _regroup(index, remarks)
+    moved = _regroup(index, remarks)
+    nights: dict[str, list[Night]] = {}
+    for night in read_nights(index.store):
+        if night.campaign != without:
+            nights.setdefault(moved.get(night.finding, night.finding), []).append(night)
     newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
     easiest = {row["finding"]: row for row in ask(EASIEST)}
     totals: dict[tuple[str, str], int] = {}
@@ -153,7 +175,9 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
         marked = (remarks[marked] for marked in (name, *broader_ids(name)) if marked in remarks)
         remark, last = next(marked, Remark()), newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
-        own = [row for row in counted if not row["bugs"]] or counted
+        seen = [row for row in counted if not row["bugs"]] or counted
+        own = [row for row in seen if not row["is_replay"]] or seen
+        runs = sum(row["runs"] for row in own)
         also = tuple(sorted(merged for merged, said in remarks.items() if said.same_as == name))
         one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
         found.append(
@@ -163,18 +187,41 @@ def findings(index: Index, today: dt.date) -> list[Finding]:
                 kind=last["cause"],
                 shape=last["shape"],
                 sentence=easiest[name]["sentence"],
-                state=_state(remark, own, today, index.store),
+                state=_state(remark, seen, nights.get(name, ()), today, index.store),
                 remark=remark,
-                runs=sum(row["runs"] for row in own),
-                of=sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in own}),
+                runs=runs,
+                of=max(
+                    runs, sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in own})
+                ),
                 first=Sighting(one["first"], one["revision"]),
                 last=Sighting(other["last"], other["revision"]),
                 bugs=tuple(sorted({bug for row in own for bug in row["bugs"].split()})),
                 **_replay(index.store, (name, *also), easiest[name], index),
                 also=also,
+                nights=tuple(nights.get(name, ())),
             )
         )
     return sorted(found, key=lambda each: (STATES.index(each.state), -each.per_1000, each.id))
+
+
+def findings_of_store(store: Path, *, without: str | None = None) -> list[Finding]:
+    """Return today's `findings` of a store, with its index brought up to date."""
+    with closing(Index(store)) as index:
+        index.refresh(time.time_ns())
+        return findings(index, dt.datetime.now(dt.UTC).date(), without=without)
+
+
+def failing_change(finding: Finding) -> Change:
+    """Return what it means that a finding of an earlier night shows today."""
+    decided = [night for night in finding.nights if night.is_failing or night.change == "gone"]
+    if decided and decided[-1].change == "gone":
+        return "returned"
+    was_told = any(night.change == "returned" for night in decided)
+    return (
+        "returned"
+        if finding.state in CLOSED or (finding.state == "returned" and not was_told)
+        else "still failing"
+    )
 
 
 def find(found: Sequence[Finding], name: str) -> Finding:
@@ -274,19 +321,31 @@ def moves(remarks: Mapping[str, Remark], index: Index | None = None) -> dict[str
     return moved | {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
 
 
-def _regroup(index: Index, remarks: Mapping[str, Remark]) -> None:
-    """Apply the merges and splits of `findings.toml` to the index's temporary table `found`."""
-    moved = json.dumps(moves(remarks, index))
+def _regroup(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
+    """Apply the merges and splits of `findings.toml` to the index's temporary table `found`; return them."""
+    moved = moves(remarks, index)
     for statement in MOVED:
-        index.ask(statement, {"moved": moved} if ":moved" in statement else ())
+        index.ask(statement, {"moved": json.dumps(moved)} if ":moved" in statement else ())
+    return moved
 
 
-def _state(remark: Remark, seen: Sequence[Mapping[str, Any]], today: dt.date, store: Path) -> str:
+def _state(
+    remark: Remark, seen: Sequence[Mapping[str, Any]], nights: Sequence[Night], today: dt.date, store: Path
+) -> str:
+    gone = last_gone(nights)
+    # A replay by hand may have run the copy of the old code.
+    sightings = [row["last"] for row in seen if not row["is_replay"]]
+    sightings += [night.started for night in nights if night.is_failing]
+    is_gone = gone is not None and all(moment < gone.started for moment in sightings)
+    if remark.fixed_by and not any(_again(remark, row, store) for row in seen):
+        return "fixed"
+    if is_gone:
+        return "gone"
     if remark.fixed_by:
-        return "returned" if any(_again(remark, row, store) for row in seen) else "fixed"
+        return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"
-    return "seeded" if all(row["bugs"] for row in seen) else "new"
+    return "seeded" if all(row["bugs"] for row in seen) else "new" if gone is None else "returned"
 
 
 def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
@@ -303,6 +362,7 @@ def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
 def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index: Index) -> dict[str, Any]:
     """Return the best replay of a finding, and how often it reproduced."""
     shrunk = [path for path in (store / SMALLEST).glob("*.json") if current_id(path.stem) in names]
+    shrunk = [path for path in shrunk if easiest["bugs"] or not _has_seeded_bug(path)]
     if shrunk:
         return {"replay": min(shrunk, key=lambda path: path.stat().st_size), "repeated": None}
     run = store / easiest["path"]
@@ -312,3 +372,9 @@ def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index
     alike = index.ask(ALIKE, [easiest["path"]])
     showed = {row["path"] for row in alike if row["finding"] == names[0]}
     return {"replay": run, "repeated": (len(showed), len({row["path"] for row in alike}))}
+
+
+def _has_seeded_bug(replay: Path) -> bool:
+    with suppress(OSError, ValueError, LookupError, TypeError):  # `replay` says what is wrong with it
+        return bool(json.loads(replay.read_bytes())["case"]["bugs"])
+    return False

@@ -86,6 +86,10 @@ class Guard:
         """Allow a possibly third-party file, or everything in a folder."""
         self._named.add(path.resolve())
         self._foreign.add(path.resolve())
+        # A reader takes a working copy before a run's copy. Where they are alike, allowing one allows both.
+        copies = path.resolve() if path.name == CODE else path.resolve() / CODE
+        if run_with_copy(copies) == copies.parent:
+            self._remember({digest(each): each for each in copies.rglob("*") if each.is_file()})
 
     def admit(
         self, file: Path, root: Path, *, named_by: Path | None = None, module: str | None = None

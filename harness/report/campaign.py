@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from ..findings.nights import FAILING
 from .explore import extent_in_words
 from .junit import Case, Suite, render_suites
 from .progress import LiveLine
@@ -50,11 +51,15 @@ def render_campaign(
     `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
     """
     width = terminal_width() if width is None else width
-    findings = [each for each in summary["findings"] if verbose or each["wanting"]]
+    quiet = [each for each in summary["findings"] if not is_failing(each)]
+    findings = [each for each in summary["findings"] if is_failing(each) and (verbose or each["wanting"])]
     shown = findings[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
-    evidence = [_finding(each, width) for each in shown]
+    evidence = [_finding(each, width, with_story=each is shown[0] and each["wanting"]) for each in shown]
     if len(findings) > len(shown):
         evidence.append([f"The report has {plural(len(findings) - len(shown), 'more finding')}."])
+    evidence += [
+        [f"{each['id']}  {printable(each['told'])}", *wrap(each["replayed"], width, "    ")] for each in quiet
+    ]
     tested = [
         line for each in _limits(summary, verbose=verbose) for line in wrap(each, width - len(GAP), rest=GAP)
     ]
@@ -66,8 +71,19 @@ def render_campaign(
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary['coverage'])}.", width, rest=GAP))
     commands = [f"report: {summary['folder']}/report.html"]
     if summary["findings"]:
-        commands.append(command_line("next", "findings", "--store", summary["store"]))
+        first = ["show", shown[0]["id"]] if shown else []
+        commands.append(command_line("next", "findings", *first, "--store", summary["store"]))
     return joined([*sections, commands])
+
+
+def change_of(finding: Mapping[str, Any]) -> str:
+    """Return what became of a finding in a campaign. Earlier releases listed only those that failed."""
+    return str(finding.get("change") or ("new" if finding["in_campaign"]["first"] else "still failing"))
+
+
+def is_failing(finding: Mapping[str, Any]) -> bool:
+    """Return whether a finding failed in a campaign."""
+    return change_of(finding) in FAILING
 
 
 def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
@@ -111,7 +127,8 @@ def rate_of(finding: Mapping[str, Any]) -> str:
     first = finding["first"]
     since = f"since {first['at'][:10]}" + (f" ({first['revision']})" if first["revision"] else "")
     told = "for the first time" if here["first"] else since
-    return f"{here['runs']:,} of {plural(here['of'], 'run')}, {told}"
+    replay = " and its replay" if (finding.get("nights") or [{}])[-1].get("showed") else ""
+    return f"{here['runs']:,} of {plural(here['of'], 'run')}{replay}, {told}"
 
 
 def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict[str, str]]]:
@@ -136,15 +153,20 @@ def render_campaign_junit(summary: Mapping[str, Any]) -> str:
         (f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}", each["runs"])
         for each in summary["coverage"]
     ]
-    cases = [Case(*each) for each in _cases(summary)]
+    cases = [*map(_finding_case, summary["findings"]), *(Case(*each) for each in _cases(summary))]
     return render_suites(Suite(summary["campaign"], cases, summary["seconds"], coverage))
+
+
+def _finding_case(finding: Mapping[str, Any]) -> Case:
+    """Return a finding of a campaign as a test case, which passes once the finding is gone."""
+    told = f"{finding['told']}: {finding['sentence']} Repeat it: {finding['command']}"
+    outcome = "failure" if finding["wanting"] else "" if finding["change"] == "gone" else "skipped"
+    details = [*(finding["brief"] or finding["replayed"]).splitlines(), "", finding["command"]]
+    return Case("findings", finding["id"], outcome, told, details)
 
 
 def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
     """Yield group, name, outcome (empty for a pass) and message."""
-    for each in summary["findings"]:
-        told = f"{each['told']}: {each['sentence']} Repeat it: {each['command']}"
-        yield "findings", each["id"], "failure" if each["wanting"] else "skipped", told
     for each in summary["canaries"]:
         word = "" if each["convicted"] else "failure"
         yield "canaries", what(each), word, "Its bug was not detected."
@@ -171,12 +193,32 @@ def what(test: Mapping[str, Any]) -> str:
     return f"{canary}{test['system']}{settings}{bugs} on {test['on']}{workload}{under}"
 
 
-def _finding(each: Mapping[str, Any], width: int) -> list[str]:
+def _finding(each: Mapping[str, Any], width: int, *, with_story: bool) -> list[str]:
+    story = [f"    {line}".rstrip() for line in each["brief"].splitlines()] if with_story else []
     return [
         f"{each['id']}  {printable(each['told'])}: {rate_of(each)}",
-        *wrap(each["sentence"], width, "    "),
+        *(story or wrap(each["sentence"], width, "    ")),
         f"    {printable(each['command'])}",
     ]
+
+
+def render_dry_run(dry_run: Mapping[str, Any]) -> str:
+    """Return what a campaign would do."""
+    width = terminal_width()
+    rows = [
+        {
+            "test": what(each),
+            "share of the time": f"{each['share']:.0%}",
+            "most runs": f"{each['runs'] or ''}",
+        }
+        for each in dry_run["tests"]
+    ]
+    head = f"{dry_run['plan']} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
+    told = [f"Canary: {what(each)}." for each in dry_run["canaries"]]
+    told += [f"It would first replay {', '.join(dry_run['replays'])}."] if dry_run["replays"] else []
+    told += [f"It would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
+    lines = [line for each in (*told, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
+    return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 
 
 def _test(each: Mapping[str, Any]) -> dict[str, str]:

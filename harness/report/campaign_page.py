@@ -1,6 +1,7 @@
 """A campaign's summary as a self-contained HTML page without scripts.
 
-Each finding has its story on the page, and a link to the report of a run that shows it.
+It begins with what has changed since the night before, and folds what a reader seldom needs. Its links are
+the addresses of the served pages (`web/in_store.py` leads them to files).
 """
 
 from __future__ import annotations
@@ -9,21 +10,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from .campaign import covered, duration, looked, rate_of, what
-from .findings import story_of
+from ..findings.catalog import WANTING
+from .campaign import change_of, covered, duration, is_failing, looked, rate_of, what
 from .pages import render
-from .run_page import REPORT
 from .verdict import WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-STORE_FROM_CAMPAIGN = "../.."
+NEWS = ("new", "returned", "gone")
 
 
 def render_campaign_page(summary: Mapping[str, Any], *, served: bool = False) -> str:
     """Return the page of a campaign, to be written into its folder, or among the served ones."""
     faults, coverage = covered(summary["coverage"])
+    found = [_finding(each, summary["store"]) for each in summary["findings"]]
+    news = [each for each in found if each["change"] in NEWS and each["state"] != "seeded"]
+    others = [each for each in found if each not in news]
+    before = summary.get("before")
     return render(
         "campaign.html",
         layout="site.html" if served else "base.html",
@@ -33,7 +37,12 @@ def render_campaign_page(summary: Mapping[str, Any], *, served: bool = False) ->
         started=summary["started"][:16].replace("T", " "),
         took=duration(summary["seconds"]),
         word=WORDS[summary["valid"]],
-        findings=[_finding(each, Path(summary["store"]), served=served) for each in summary["findings"]],
+        before=before and {"name": before, "link": f"/campaign/{quote(before)}"},
+        is_first="before" in summary and not before,
+        systems=summary.get("systems", ()),
+        news=news,
+        still_open=[each for each in others if each["state"] in WANTING],
+        expected=[each for each in others if each["state"] not in WANTING],
         bounds=[
             {**each, **{name: _measured(each[name]) for name in ("median", "baseline")}}
             for each in summary["bounds"]
@@ -46,18 +55,16 @@ def render_campaign_page(summary: Mapping[str, Any], *, served: bool = False) ->
     )
 
 
-def _finding(each: Mapping[str, Any], store: Path, *, served: bool) -> dict[str, Any]:
-    """Return the template data of a finding. When served, its story and report are separate pages."""
-    run, report = each["in_campaign"]["run"], ""
-    if run and served:
-        report = f"/run/{quote(str(Path(run).relative_to(store)))}"
-    elif run and (Path(run) / REPORT).is_file():
-        report = f"{STORE_FROM_CAMPAIGN}/{(Path(run) / REPORT).relative_to(store)}"
+def _finding(each: Mapping[str, Any], store: str) -> dict[str, Any]:
+    run = each["in_campaign"]["run"]
     return {
+        "brief": "",
+        "replayed": "",
         **each,
-        "rate": rate_of(each),
-        "report": report,
-        "story": "" if served else story_of(Path(each["replay"])),
+        "change": change_of(each),
+        "rate": rate_of(each) if is_failing(each) else "",
+        "link": f"/finding/{quote(each['id'])}",
+        "report": f"/run/{quote(str(Path(run).relative_to(store)))}" if run and is_failing(each) else "",
     }
 
 

@@ -3,32 +3,56 @@
 from __future__ import annotations
 
 from collections import Counter
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..findings.catalog import STATES, Finding, Sighting
+from ..findings.catalog import CLOSED, STATES, WANTING, Finding, Sighting
+from ..findings.nights import Night, last_gone
+from ..store.recognise import run_of_replay, shrunk_runs
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
+from .code_changes import changes_before, read_changes
+from .stored_story import read_story
 from .text import number, plural, printable, terminal_width, wrap
+from .verdict import command_line, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-    from pathlib import Path
 
 
 MAX_DAMAGED_LISTED = 5
+MAX_NIGHTS_LISTED = 7
+MAX_CHANGED_LINES = 60
 
 
 def state_of(finding: Finding) -> str:
     """Describe the state of a finding, with its marks."""
-    remark = finding.remark
+    remark, night = finding.remark, finding.nights[-1] if finding.nights else None
     why = f" ({remark.why})" if remark.why else ""
-    return {
+    gone = last_gone(finding.nights)
+    gone_at = sighting(Sighting(gone.started, gone.revision)) if gone else ""
+    after = f"its fix in {remark.fixed_by}" if remark.fixed_by else f"it was gone on {gone_at}"
+    state = {
         "known": f"known until {remark.known_until}{why}",
         "overdue": f"was known until {remark.known_until}{why}",
         "fixed": f"fixed by {remark.fixed_by}",
-        "returned": f"returned after its fix in {remark.fixed_by}",
+        "gone": f"gone since {gone_at}",
+        "returned": f"returned after {after}",
         "seeded": f"seeded: {', '.join(finding.bugs)}",
     }.get(finding.state, finding.state)
+    if (
+        night is None
+        or finding.state in (*CLOSED, "seeded")
+        or night.change in ("new", finding.state, "gone")
+    ):
+        return state
+    return night.words if finding.state == "new" else f"{night.words}, {state}"
+
+
+def night_in_words(night: Night) -> str:
+    """Say what one night saw of a finding."""
+    counted = f"{night.runs:,} of {plural(night.of, 'run')} showed it." if night.of else ""
+    return " ".join(filter(None, [night.reason, counted]))
 
 
 def rate_of(finding: Finding) -> str:
@@ -53,8 +77,15 @@ def reproducibility(finding: Finding) -> str:
 
 def story_of(replay: Path) -> str:
     """Return the story that was written beside a finding's smallest replay file; "" if it was not shrunk."""
-    story = replay.with_suffix(".txt")
-    return story.read_text("utf-8") if replay.is_file() and story.is_file() else ""
+    story = read_story(replay)
+    return story.text if story else ""
+
+
+def folder_of(finding: Finding) -> Path | None:
+    """Return the smallest run of a finding. Earlier releases kept none beside a shrunk replay file."""
+    if not finding.replay.is_dir():
+        return run_of_replay(finding.replay)
+    return next(reversed(shrunk_runs(finding.replay)), finding.replay)
 
 
 def rows_of(finding: Finding) -> list[tuple[str, str]]:
@@ -64,7 +95,7 @@ def rows_of(finding: Finding) -> list[tuple[str, str]]:
         ("frequency", rate_of(finding)),
         ("first", sighting(finding.first)),
         ("last", sighting(finding.last)),
-        ("shape", finding.shape),
+        ("grouped by", finding.shape and f"the evidence ({finding.shape})"),
         ("merged with", ", ".join(finding.also)),
         ("reproduces", reproducibility(finding)),
     ]
@@ -81,6 +112,8 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
     states = Counter(each.state for each in found)
     told = ", ".join(f"{states[state]:,} {state}" for state in STATES if states[state])
     lines.append(f"{plural(len(found), 'finding')}{told and f': {told}'}.")
+    if found and found[0].state in WANTING:
+        lines.append(command_line("next", "findings", "show", found[0].id, "--store", store))
     if damaged:
         lines += ["", f"{plural(len(damaged), 'run')} can't be read:"]
         for run in damaged[:MAX_DAMAGED_LISTED]:
@@ -92,21 +125,44 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
     """Return the details of one finding, with its newest runs."""
     width = terminal_width()
     rows = rows_of(finding)
-    longest = max(len(name) for name, _ in rows)
-    return "\n".join(
+    rows += [("folder", str(folder))] if (folder := folder_of(finding)) else []
+    longest, story = max(len(name) for name, _ in rows), read_story(finding.replay)
+    return joined(
         [
-            f"{finding.id}  {kind_in_words(finding.kind, finding.sentence)}",
-            "",
-            *wrap(finding.sentence, width),
-            "",
-            *(line for name, text in rows for line in wrap(text, width, f"{name:<{longest}}  ")),
-            "",
-            finding.command,
-            "",
-            "newest runs",
-            *(f"    {store}/{printable(each['path'])}" for each in runs),
+            [f"{finding.id}  {kind_in_words(finding.kind, finding.sentence)}"],
+            story.brief.splitlines() if story and story.brief else wrap(finding.sentence, width),
+            [line for name, text in rows for line in wrap(text, width, f"{name:<{longest}}  ")],
+            _nights(finding.nights, width),
+            changes_in_words(Path(store), finding),
+            [finding.command],
+            ["newest runs", *(f"    {store}/{printable(each['path'])}" for each in runs)],
         ]
     )
+
+
+def render_shrunk(finding: Finding, replay: Path) -> str:
+    """Return where the smallest run of a finding was written, and its brief story."""
+    story = read_story(replay)
+    brief = story.brief.splitlines() if story else []
+    return joined([[f"{finding.id}: {replay}"], brief, [command_line("repeat", "replay", replay)]])
+
+
+def _nights(nights: Sequence[Night], width: int) -> list[str]:
+    lines = ["nights"] if nights else []
+    for night in nights[-MAX_NIGHTS_LISTED:]:
+        when = sighting(Sighting(night.started, night.revision))
+        lines += wrap(f"{when}: {night.words}. {night_in_words(night)}", width, "    ", " " * 8)
+    return lines
+
+
+def changes_in_words(store: Path, finding: Finding) -> list[str]:
+    """Return the start of what had changed in the code before the night on which a finding showed."""
+    if (file := changes_before(store, finding)) is None:
+        return []
+    lines = [f"    {printable(line)}".rstrip() for line in read_changes(file).splitlines()]
+    more = [f"    {file} has {plural(len(lines) - MAX_CHANGED_LINES, 'more line')}."]
+    shown = lines if len(lines) <= MAX_CHANGED_LINES else [*lines[:MAX_CHANGED_LINES], *more]
+    return ["changed in the code since the night before it showed (the bug may be older)", *shown]
 
 
 def as_document(finding: Finding) -> dict[str, Any]:
@@ -120,5 +176,6 @@ def as_document(finding: Finding) -> dict[str, Any]:
         "bugs": list(finding.bugs),
         "also": list(finding.also),
         "replay": str(finding.replay),
-        "simulated": finding.repeated is None,
+        "simulated": finding.is_simulated,
+        "nights": to_json(finding.nights),
     }

@@ -10,6 +10,7 @@ import shlex
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from markupsafe import escape
 from msgspec.structs import replace
 
 from splitbrain.checkers.protocols.notes import load_notes
@@ -22,13 +23,13 @@ from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
 from ..judging.context import context_of, injection_times
 from ..judging.judge import judge, judge_and_keep
-from ..plugins.allowed_code import allowing
+from ..plugins.allowed_code import CODE, allowing
 from ..servers.adapter import LEADERS
 from ..spec.members import as_typed
 from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..sql.witnesses import check_witness
-from ..store.recognise import is_sql_witness
+from ..store.recognise import is_sql_witness, shrunk_runs
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
@@ -39,6 +40,7 @@ from .race import race_of
 from .run_timeline import lanes, notes_data
 from .sanity_checks import observed_text
 from .sql import render_witness_page
+from .stored_story import read_story
 from .text import clock, plural, printable
 from .witness.page import common_parts
 from .witness.view import clearest_first, witness_of
@@ -70,16 +72,27 @@ def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
 
 
 def report_page(directory: RunDirectory) -> str:
-    """Return the report of a run: the stored one if it is newer than the verdict, or else a new one.
+    """Return the report of a run: the stored one if it is up to date, or else a new one.
 
     Raises:
         UsageError: the files of the run can't be read.
     """
-    target = directory.path / REPORT
+    target, stored = directory.path / REPORT, None
     with suppress(OSError):
-        if target.stat().st_mtime >= (directory.path / "verdict.json").stat().st_mtime:
-            return target.read_text(encoding="utf-8")
-    page = render_run_page(directory, kept_verdict(directory))
+        sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
+        if all(target.stat().st_mtime >= each.stat().st_mtime for each in sources):
+            stored = target.read_text(encoding="utf-8")
+    # The commands of a stored page name the place at which its run lay then.
+    if stored is not None and (
+        "splitbrain replay" not in stored or f"<h1>{escape(str(directory.path))}</h1>" in stored
+    ):
+        return stored
+    try:
+        page = render_run_page(directory, kept_verdict(directory))
+    except UsageError:  # such as code that is not allowed here
+        if stored is None:
+            raise
+        return stored
     if not directory.is_going_on():
         with suppress(OSError):
             target.write_text(page, encoding="utf-8")
@@ -126,7 +139,8 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     outcome = record.outcome
     faults = outcome.faults if outcome else ()
     ended = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
-    verdict = with_stored_context(verdict, history, notes, faults)
+    verdict = {**with_stored_context(verdict, history, notes, faults), "run": str(directory.path)}
+    stories = map(read_story, (*reversed(shrunk_runs(directory.path)), directory.path))
     moment = violation_time(verdict)
     run = {
         "ended": max(1, ended // MICROSECOND),
@@ -152,6 +166,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         **parts,
         run=run,
         race=race_of(verdict.get("context")),
+        story=next(filter(None, stories), None),
         facts=list(_facts(record)),
         commands=list(
             _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))
@@ -236,22 +251,25 @@ def _commands(
     directory: RunDirectory, spec: RunSpec, verdict: Mapping[str, Any], *, real_only: bool
 ) -> Iterator[tuple[str, str]]:
     path = shlex.quote(str(directory.path))
-    allowed = shlex.join([str(directory.path), *allowing(spec.endpoints.values())])
+    # A page is often read on a machine that has never allowed the code.
+    code = [str(directory.path / CODE)] if (directory.path / CODE).is_dir() else []
+    with_code = shlex.join([str(directory.path), *allowing(code)])
+    allowed = shlex.join([str(directory.path), *allowing([*code, *spec.endpoints.values()])])
     repeats = is_simulated(spec.on)
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
     yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
     if any(check["valid"] == "unknown" for check in verdict["checks"]):
-        yield "Check it again with more time", f"splitbrain check {path} --timeout 600"
+        yield "Check it again with more time", f"splitbrain check {with_code} --timeout 600"
     if verdict["valid"] is False:
         if repeats:
-            yield "Find the smallest run that still fails", f"splitbrain shrink {path}"
+            yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"
         elif real_only:
             yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
             yield "Write a report for the maintainers", f"splitbrain report {path} --issue issue"
         else:
             yield (
                 "Find a small simulated run with the same violation",
-                f"splitbrain replay {path} --on sim --search",
+                f"splitbrain replay {with_code} --on sim --search",
             )
     for check in verdict["checks"]:
         if check.get("certificate") and check["valid"] == verdict["valid"]:

@@ -122,7 +122,7 @@ def _test_case(run: Mapping[str, Any]) -> Case:
         name=f"{what(run) or 'run'}, seed {run['seed']}",
         outcome="failure" if run["verdict"] in NOT_PASSED else "",
         message=str(run["reason"]),
-        details=[f"Run {run['path']}. Its report is in report.html."],
+        details=[f"Run {run['path']}.", *run.get("story", "").splitlines()],
         seconds=run["seconds"] or 0,
         kind=verdict_of(run),
     )
@@ -136,7 +136,9 @@ def render_annotations(runs: Sequence[Mapping[str, Any]]) -> str:
 def _annotation(run: Mapping[str, Any]) -> str:
     level = "error" if run["verdict"] == "invalid" else "warning"
     title = _escaped(f"{run['system']}: {verdict_of(run)}", ",:")
-    message = _escaped(f"{run['path']}: {run['reason']}")
+    message = "%0A".join(
+        map(_escaped, [f"{run['path']}: {run['reason']}", *run.get("story", "").splitlines()])
+    )
     return f"::{level} title={title}::{message}"
 
 

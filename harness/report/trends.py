@@ -1,9 +1,10 @@
-"""Small charts of measurements over runs, with one point for each run that links to its report."""
+"""Small charts of runs and findings by night, and of measurements by run. Each mark links to its page."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..findings.nights import FAILING
 from .runs import NOT_PASSED, verdict_of
 from .svg import element, group, line, picture, rect, text
 
@@ -19,6 +20,32 @@ MEASUREMENTS = {
 WIDTH, HEIGHT = 420.0, 130.0
 LEFT, RIGHT, TOP, BOTTOM = 64.0, 12.0, 26.0, 12.0
 POINT_RADIUS = 3.5
+MAX_BAR_STEP = 36.0
+
+
+def draw_nights(nights: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return charts of the runs and of the failing findings of some nights; the oldest comes first."""
+    failing = [sum(night["changes"][change] for change in FAILING) for night in nights]
+    return [
+        _bars("runs", nights, [night["runs"] for night in nights], "point"),
+        _bars("findings that failed", nights, failing, "point bad"),
+    ]
+
+
+def _bars(title: str, nights: Sequence[Mapping[str, Any]], counts: Sequence[int], style: str) -> str:
+    most, floor = max(*counts, 1), HEIGHT - BOTTOM
+    step = min(MAX_BAR_STEP, (WIDTH - LEFT - RIGHT) / len(nights))
+    parts = [text(title, 8, 15, "row")]
+    for count, y in ((0, floor), (most, TOP)):
+        parts += [
+            line(LEFT, y, WIDTH - RIGHT, y, class_="grid"),
+            text(f"{count:,}", LEFT - 8, y + 4, "row", text_anchor="end"),
+        ]
+    for at, (night, count) in enumerate(zip(nights, counts, strict=True)):
+        height = max(1.0, (floor - TOP) * count / most)
+        bar = rect(LEFT + (at + 0.15) * step, floor - height, 0.7 * step, height, style if count else "point")
+        parts.append(element("a", group([bar], title=f"{night['when']}: {count:,}"), href=night["link"]))
+    return picture(parts, WIDTH, HEIGHT, class_="figure", role="group", aria_label=title)
 
 
 def draw_trends(runs: Sequence[Mapping[str, Any]]) -> list[str]:

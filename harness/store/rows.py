@@ -69,6 +69,7 @@ class _Record(Struct):
     spec: _Spec
     version: int = 1
     revision: str = ""
+    repeats: str = ""
     outcome: _Outcome | None = None
 
 
@@ -130,6 +131,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
         "bugs": " ".join(spec.bugs),
         "bytes": _size(directory.path),
         "revision": record.revision,
+        "is_replay": bool(record.repeats),
     }
     if verdict is None:
         if directory.is_going_on():

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
@@ -10,6 +12,7 @@ from jinja2 import UndefinedError
 
 from ..compat.versions import version_of
 from ..errors import UsageError
+from ..report.campaign import change_of
 from ..report.campaign_page import render_campaign_page
 from ..report.verdict import WORDS
 
@@ -17,6 +20,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SUMMARY = "campaigns/*/summary.json"
+MAX_NIGHTS = 60
 
 
 def campaigns(store: Path) -> list[dict[str, Any]]:
@@ -31,6 +35,24 @@ def campaigns(store: Path) -> list[dict[str, Any]]:
         }
         for name, summary in sorted(_summaries(store).items(), reverse=True)
     ]
+
+
+def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
+    """Return the runs and findings of the last campaigns of each plan, the oldest first."""
+    plans: dict[str, list[dict[str, Any]]] = {}
+    for name, summary in sorted(_summaries(store).items()):
+        with suppress(LookupError, TypeError, AttributeError):  # its own page says that it is damaged
+            night = {
+                "name": name,
+                "link": f"/campaign/{quote(name)}",
+                "when": summary["started"][:16].replace("T", " "),
+                "word": WORDS[summary["valid"]].lower(),
+                "runs": summary["runs"],
+                "failed": sum(test["invalid"] for test in summary["tests"]),
+                "changes": Counter(map(change_of, summary["findings"])),
+            }
+            plans.setdefault(name.split("-", 5)[-1], []).append(night)
+    return {plan: nights[-MAX_NIGHTS:] for plan, nights in plans.items()}
 
 
 def campaign_page(store: Path, name: str) -> str:

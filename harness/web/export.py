@@ -11,6 +11,7 @@ from html import escape, unescape
 from typing import TYPE_CHECKING
 
 from ..errors import UsageError
+from .run_links import rewrite_links
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,6 +32,11 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
     """
     done: dict[str, str] = {}
     waiting = ["/"]
+
+    def to_files(text: str) -> str:
+        waiting.extend({unescape(each) for each in LINK.findall(text)})
+        return LINK.sub(lambda found: f'href="{escape(file_of(unescape(found[1])))}"', text)
+
     try:
         folder.mkdir(parents=True, exist_ok=True)
         while waiting:
@@ -38,11 +44,9 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
             if address in done:
                 continue
             done[address] = file_of(address)
-            text = site.page(address).text
-            if not address.startswith("/run/"):  # a report has no links, and may be long
-                waiting += {unescape(each) for each in LINK.findall(text)}
-                text = LINK.sub(lambda found: f'href="{escape(file_of(unescape(found[1])))}"', text)
-            (folder / done[address]).write_text(text, encoding="utf-8")
+            page = site.page(address)
+            text = rewrite_links(address, page.text, to_files)
+            (folder / done[address]).write_bytes(page.download or text.encode("utf-8", "replace"))
             progress(len(done))
     except OSError as error:
         raise UsageError(f"The pages can't be written to {folder}: {error.strerror}.") from error
@@ -53,7 +57,9 @@ def file_of(address: str) -> str:
     """Return a readable and unique file name for an address."""
     if address == "/":
         return "index.html"
+    suffix = ".zip" if address.startswith("/download/") else ".html"
+    address = address.removesuffix(".zip") if suffix == ".zip" else address
     name = re.sub(r"[^\w.]+", "-", address).strip("-")
     if len(name) <= MAX_FILE_NAME_CHARS and "?" not in address and "%" not in address:
-        return f"{name}.html"
-    return f"{name[:MAX_FILE_NAME_CHARS]}-{sha256(address.encode()).hexdigest()[:8]}.html"
+        return f"{name}{suffix}"
+    return f"{name[:MAX_FILE_NAME_CHARS]}-{sha256(address.encode()).hexdigest()[:8]}{suffix}"

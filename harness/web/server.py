@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 IDLE_TIMEOUT_SECONDS = 30
 POLICY = (
-    "sandbox allow-scripts allow-forms; default-src 'none'; style-src 'unsafe-inline'; "
+    "sandbox allow-scripts allow-forms allow-downloads; default-src 'none'; style-src 'unsafe-inline'; "
     "script-src 'unsafe-inline'; img-src data:"
 )
 """Runs and their reports are untrusted, so no page may read another."""
@@ -34,6 +34,7 @@ HEADERS = {
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
 }
+DOWNLOAD_HEADERS = {"Content-Type": "application/zip", "Content-Disposition": "attachment"}
 
 
 class Server(ThreadingHTTPServer):
@@ -80,9 +81,9 @@ class _Handler(BaseHTTPRequestHandler):
             return
         with self.server.turn:
             page = self.server.site.page(self.path)
-        body = page.text.encode("utf-8", "replace")
+        body = page.download or page.text.encode("utf-8", "replace")
         self.send_response(page.status)
-        for name, value in HEADERS.items():
+        for name, value in (HEADERS | (DOWNLOAD_HEADERS if page.download else {})).items():
             self.send_header(name, value)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -10,6 +10,7 @@ the store. A run that contains a symbolic link is refused, since the link could 
 
 from __future__ import annotations
 
+import re
 import shlex
 import time
 from dataclasses import fields
@@ -21,15 +22,18 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 from ..errors import UsageError
 from ..findings.catalog import WANTING, Finding, find, findings, runs_of
 from ..plugins import registry
-from ..report.findings import rate_of, rows_of, state_of, story_of
+from ..report.finding_page import finding_page_parts, folder_in_store
+from ..report.findings import rate_of, state_of
 from ..report.pages import render
 from ..report.run_page import report_page
 from ..report.runs import NOT_PASSED, describe, differences, verdict_of, what
-from ..report.trends import draw_trends
+from ..report.trends import draw_nights, draw_trends
 from ..store.directory import RunDirectory
 from ..store.index import VERDICTS, Index, Query
 from ..store.rows import PLANNED
-from .campaigns import campaign_page, campaigns
+from ..store.sharing import zipped
+from .campaigns import campaign_page, campaigns, nights_by_plan
+from .run_links import with_links
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -46,16 +50,25 @@ QUERY_FIELDS = tuple(field.name for field in fields(Query))
 
 
 class Page(NamedTuple):
-    """The HTTP status and HTML of an address."""
+    """The HTTP status and HTML of an address, or else the zip file that it has."""
 
     status: HTTPStatus
     text: str
+    download: bytes = b""
+
+    @property
+    def is_ok(self) -> bool:
+        return self.status == HTTPStatus.OK
 
 
 class Site:
-    """The pages of one store. `static` means that they are exported as files, without queries."""
+    """The pages of one store. `static` means that they are exported as files, without queries.
 
-    def __init__(self, store: Path, *, static: bool = False) -> None:
+    `layout` is the template around the page of a finding.
+    """
+
+    def __init__(self, store: Path, *, static: bool = False, layout: str = "site.html") -> None:
+        self._layout = layout
         self.store = store
         self.static = static
 
@@ -77,6 +90,8 @@ class Site:
                 "findings": self._findings,
                 "campaigns": self._campaigns,
             }
+            if rest and name == "download":
+                return Page(HTTPStatus.OK, "", self._download(index, unquote(rest).removesuffix(".zip")))
             if rest and name in about:
                 return Page(HTTPStatus.OK, about[name](index, unquote(rest)))
             if name not in pages or rest:
@@ -134,6 +149,7 @@ class Site:
             ],
             failures=[self._row(index, each) for each in failures],
             found=[finding_row(each) for each in found],
+            last_night=next(iter(campaigns(self.store)), None),
         )
 
     def _found(self, index: Index) -> list[Finding]:
@@ -149,14 +165,20 @@ class Site:
         return self._render(
             "finding.html",
             finding.id,
-            finding=finding_row(finding),
-            rows=rows_of(finding),
-            story=story_of(finding.replay),
+            layout=self._layout,
+            **finding_page_parts(self.store, finding),
             runs=[
                 self._row(index, each)
                 for each in runs_of(index, finding, STATIC_PAGE_RUNS if self.static else PAGE_RUNS)
             ],
         )
+
+    def _download(self, index: Index, name: str) -> bytes:
+        finding = find(self._found(index), name)
+        folder = folder_in_store(self.store, finding)
+        if folder is None:
+            raise LookupError(f"The store has no run to go with {finding.replay}.")
+        return zipped(folder, finding.id)
 
     def _campaigns(self, _index: Index, _asked: object) -> str:
         return self._render("campaigns.html", "Campaigns", campaigns=campaigns(self.store))
@@ -240,7 +262,17 @@ class Site:
         return directory
 
     def _run(self, index: Index, path: str) -> str:
-        return report_page(self._directory(index, path))
+        page, found = report_page(self._directory(index, path)), self._found(index)
+        links = [("overview", "/")] if self._layout == "site.html" else []
+        names = {row["finding"] for row in index.ask("SELECT finding FROM found WHERE path = ?", [path])}
+        links += [(f"finding {each.id}", f"/finding/{quote(each.id)}") for each in found if each.id in names]
+        replayed_in = {night.campaign for each in found for night in each.nights if night.where == path}
+        links += [
+            (f"campaign {each['name']}", each["link"])
+            for each in campaigns(self.store)
+            if each["name"] in replayed_in or re.match(rf".*/{re.escape(each['name'])}-\d+-seed-", path)
+        ]
+        return with_links(page, links)
 
     def _compare(self, index: Index, asked: Sequence[tuple[str, str]]) -> str:
         paths = [value for name, value in asked if name == "run"]
@@ -274,12 +306,23 @@ class Site:
             if not workload:
                 continue  # damaged runs
             query = Query(system=name, workload=workload, backend=backend)
-            runs = [{**each, "link": self._report_link(each)} for each in index.find(query, limit=PAGE_RUNS)]
+            found = index.find(query, limit=PAGE_RUNS)
+            # The simulated runs that a search keeps are its failures, which say nothing about performance.
+            found = [
+                run for run in found if not run["is_replay"] and not (backend == "sim" and run["finding"])
+            ]
+            runs = [{**each, "link": self._report_link(each)} for each in found]
+            if not runs:
+                continue
             title = f"{name}, {workload} on {backend}"
             groups.append(
                 {"title": title, "link": link("runs", **query.words()), "charts": draw_trends(runs[::-1])}
             )
-        return self._render("trends.html", "Trends", groups=groups)
+        plans = [
+            {"name": name, "nights": nights[::-1], "charts": draw_nights(nights)}
+            for name, nights in nights_by_plan(self.store).items()
+        ]
+        return self._render("trends.html", "Trends", plans=plans, groups=groups)
 
 
 def finding_row(finding: Finding) -> dict[str, Any]:

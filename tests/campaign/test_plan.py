@@ -1,9 +1,12 @@
 """Plans: what they combine, and what is said of a mistake before anything runs."""
 
+import re
+
 import pytest
 
 from splitbrain.campaign.plan import read_plan
 from splitbrain.errors import UsageError
+from splitbrain.main import main
 
 STORE = """
 from splitbrain.systems import KeyValueMachine, Node, Role, System
@@ -98,3 +101,24 @@ def test_a_canary_of_ones_own_runs_on_the_hosts_of_the_tests(tmp_path):
     path.write_text(f'{HEAD}system = "kv"\non = "ssh"\nhosts = ["127.0.0.1"]\n{canary}')
     _, (tested, own) = read_plan(path)
     assert (own.canary, own.hosts) == (True, tested.hosts)
+
+
+def test_a_dry_run_names_the_mistakes_of_all_entries_with_their_systems(tmp_path, capsys):
+    plan = tmp_path / "night.toml"
+    tests = (
+        '[[tests]]\nsystem = ["raft", "kv"]\nfaults = "partition"\n[[tests]]\nsystem = "paxos"\nbug = "x"\n'
+    )
+    plan.write_text(f"runs = 1\n{tests}")
+    assert main(["campaign", str(plan), "--dry-run"]) == 64
+    first, second = capsys.readouterr().err.splitlines()
+    assert (":4:11: kv: " in first, ":7:8: paxos has no" in second) == (True, True)
+
+
+def test_a_dry_run_lists_the_tests_warns_of_a_short_budget_and_writes_nothing(tmp_path, capsys):
+    plan = tmp_path / "night.toml"
+    plan.write_text('runs = 1\n[[tests]]\nsystem = ["paxos", "kv"]\n')
+    assert main(["campaign", str(plan), "--dry-run", "--store", str(tmp_path / "store")]) == 0
+    printed = capsys.readouterr().out
+    assert re.search(r"paxos on sim +50%", printed)
+    assert "some of the 2 tests will have no run" in printed
+    assert not (tmp_path / "store").exists()

@@ -149,7 +149,7 @@ def test_a_program_gets_its_interpreter_or_is_built(written):
 
 
 def test_a_run_that_would_be_refused_is_told_now(written):
-    assert "will be refused: 1 s is too short" in written("github", "raft", "--time", "1").err
+    assert "run of raft will be refused: 1 s is too short" in written("github", "raft", "--time", "1").err
     assert written("github", "raft", "--time", "60").err == ""
 
 
@@ -163,7 +163,7 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    assert not re.search(r"\$\{\{|\$\[\[", text.replace("${{ !cancelled() }}", ""))
+    assert not re.search(r"\$\{\{|\$\[\[", re.sub(r"\$\{\{ (!cancelled|github\.).*? \}\}", "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
 
@@ -287,3 +287,30 @@ def test_a_job_gets_the_privileges_that_the_faults_of_a_plan_or_campaign_need(wr
     for faults in ('plan = "plan.json"', f'faults = ["{fault}"]'):
         Path("night.toml").write_text(f'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"\n{faults}\n')
         assert ("privileged" in written("gitlab", "night.toml").out) == is_privileged
+
+
+@pytest.mark.parametrize("service", ["github", "gitlab"])
+def test_each_of_several_systems_is_run_and_searched_with_the_options(written, service):
+    text = written(service, "raft", "kv", "./script", "--", "--rate", "5").out
+    calls = [call for call in calls_of(commands_of(service, text)[1:]) if call[1] in ("run", "explore")]
+    tested = [("run", "raft"), ("explore", "raft"), ("run", "kv"), ("explore", "kv"), ("run", "./script")]
+    assert [tuple(call[1:3]) for call in calls] == tested
+    assert all(call[-4:] == ["--seed", "0", "--rate", "5"] for call in calls if call[1] == "run")
+
+
+def test_words_that_a_job_could_not_run_are_refused_and_a_program_keeps_its_arguments(written, capsys):
+    Path("night.toml").write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')
+    for words in (["raft", "paxxos"], ["raft", "--", "paxos"], ["raft", "night.toml"]):
+        assert main(["ci", *INSTALL, "github", *words]) == 64
+    capsys.readouterr()
+    assert '"${SEED:-0}" set\n' in written("github", "./script", "set").out
+
+
+@pytest.mark.needs("actionlint")
+@pytest.mark.slow
+@pytest.mark.parametrize("words", [["raft", "kv"], ["./db.py:Db", "--install", "splitbrain"], ["night.toml"]])
+def test_actionlint_finds_nothing(written, words):
+    Path("night.toml").write_text('hours = 1\n[[tests]]\nsystem = "kv"\n')
+    text = written("github", *words).out
+    done = subprocess.run(["actionlint", "-"], input=text, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (0, "")

@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import fields
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
+from splitbrain.findings.nights import Night
 from splitbrain.store.run_journals import Run
 from splitbrain.verdict import Verdict
 
@@ -40,3 +41,7 @@ def test_every_field_of_a_verdict_is_explained():
 def test_the_plan_on_the_page_can_be_read(tmp_path):
     (tmp_path / "plan.json").write_text(re.search(r"```json\n(.*?)```", PAGE, re.DOTALL)[1])
     assert len(read_plan(tmp_path / "plan.json").faults) == 2
+
+
+def test_every_field_of_a_night_is_explained():
+    assert named("field of a night") == {field.name for field in fields(Night)} - {"version"}

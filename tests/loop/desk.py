@@ -37,12 +37,11 @@ class Store(Node):
     def setup(self):
         self.machine = KeyValueMachine()
 
-    def wrote_operation(self, operation):
-        self.result = self.machine.apply(operation)
-
     def serve_any(self, request, operation):
-        self.persist("operation", operation=operation)
-        self.reply(request, self.result)
+        self.persist("operation", request=request, operation=operation)
+
+    def wrote_operation(self, request, operation):
+        self.reply(request, self.machine.apply(operation))
 """
 IN_TEXT = re.compile(r"^(?:\w+: +| *)(splitbrain [a-z]+\b.*)$|`(splitbrain [a-z]+ [^`]*)`", re.MULTILINE)
 IN_A_PAGE = re.compile(r'<code>(splitbrain [^<]*)</code>|data-copy="([^"]*)"')

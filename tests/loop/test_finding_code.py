@@ -101,6 +101,14 @@ def test_the_copy_runs_only_once_it_is_allowed(shape, verb, capsys):
     assert f"add --allow {RUN.resolve()}/code." in capsys.readouterr().err
 
 
+def test_allowing_the_copy_allows_a_working_copy_only_while_it_is_the_same(shape, capsys):
+    write_system(Path("src"), shape)
+    assert main(["check", str(RUN), "--allow", str(RUN / "code")]) == 1
+    assert "Using the working copy" in capsys.readouterr().err
+    write_system(Path("src"), shape, DURABLE)
+    assert main(["replay", str(RUN), "--allow", str(RUN / "code")]) == 64
+
+
 def test_the_report_of_a_moved_run_names_its_system_and_says_nothing_of_servers(shape, tmp_path):
     (RUN / "secret.json").symlink_to(tmp_path / "Downloads/run/run.json")
     assert main(["report", str(RUN), "--issue", "issue"]) == 0

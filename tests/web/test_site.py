@@ -167,11 +167,11 @@ def test_a_port_that_is_taken_is_a_sentence(served, store, capsys):
 
 def test_the_exported_pages_lead_to_each_other(store, tmp_path):
     count = export(Site(store, static=True), tmp_path / "pages", lambda _: None)
-    pages = {each.name: each.read_text() for each in (tmp_path / "pages").iterdir()}
+    pages = {each.name: each.read_text(errors="replace") for each in (tmp_path / "pages").iterdir()}
     assert len(pages) == count
     for name, text in pages.items():
-        if not name.startswith("run-"):
-            led = re.findall(r'href="([^"#][^"]*)"', text)
+        if name.endswith(".html"):
+            led = re.findall(r'<a [^>]*href="([^"#][^"]*)"', text)
             assert set(map(unescape, led)) <= pages.keys()
     assert sum(name.startswith("run-kv") for name in pages) == 1  # that of the failure
 

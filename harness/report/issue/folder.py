@@ -38,6 +38,7 @@ from ...spec.record import RUN, RunRecord, stored_record, system_name
 from ...store.directory import RunDirectory
 from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
+from ...store.sharing import files_to_share
 from ...support.log_lines import telling_lines
 from ..race import race_of
 from ..real_search import on_ext4
@@ -56,8 +57,6 @@ if TYPE_CHECKING:
 
 ISSUE = "issue.md"
 ADAPTER = "adapter"
-DERIVED = ("*.html", "*.tar", "*.md", "plan.json", "simulated-*", "shrunk-*", "*.shrunk.*")
-"""Files that are made from a run, or are too large to share."""
 SEEN_ONCE = "It was seen in one run, and how often it recurs has not been measured."
 LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
 WORK, HERE = "@WORK@", "@HERE@"
@@ -137,15 +136,9 @@ def _is_shrunk_for(example: RunDirectory, kind: str) -> bool:
 
 
 def _copy_run(run: Path, target: Path) -> None:
-    """Copy what the commands read of a run. The nodes' data is no part of that."""
-    patterns = ("*", "certificates/*", "nodes/*", "nodes/*/*", f"{CODE}/**/*")
-    for file in (file for pattern in patterns for file in run.glob(pattern)):
-        path = file.relative_to(run)
-        is_derived = path.parts[0] != CODE and any(map(path.match, DERIVED))
-        # A link may lead to any file of this machine, and the folder is meant to be shared.
-        if file.is_file() and not is_derived and file.resolve() == run.resolve() / path:
-            (target / path).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(file, target / path)
+    for path in files_to_share(run):
+        (target / path).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(run / path, target / path)
 
 
 def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:

@@ -64,7 +64,7 @@ def common_parts(
     kinds = [each.get("kind") for each in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
-    sections = [_section(violations[number], verdict.get("context"), f"v{number + 1}") for number in chosen]
+    sections = [section_of(violations[number], verdict.get("context"), f"v{number + 1}") for number in chosen]
     for row in (row for each in sections for row in each["operations"]):
         row["unread"] = unread_text(history, bisect_left(history.invoke, row["event"].position))
     spots = [_spot(each) for each in sections if each["operations"]]
@@ -138,7 +138,8 @@ def _facts(verdict: Mapping[str, Any], history: History) -> Iterator[tuple[str, 
     yield "time to decide", f"{float(verdict.get('seconds') or 0.0):.3f} s"
 
 
-def _section(violation: Mapping[str, Any], context: Mapping[str, Any] | None, name: str) -> dict[str, Any]:
+def section_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None, name: str) -> dict[str, Any]:
+    """Return what `violation.html` needs of a violation. `name` tells its picture from others on the page."""
     witness = witness_of(violation, context)
     labels = {each.position: each.label for each in witness.operations}
     graph = bool(witness.operations) and all(each.steps for each in witness.operations)
@@ -157,6 +158,7 @@ def _row(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -
     on_cycle = any(operation.position in edge[:2] for edge in witness.cycle)
     return {
         "event": operation,
+        "unread": "",
         "why": "; ".join(dict.fromkeys(_reasons(operation, witness, labels))) or "part of the contradiction",
         "role": "stuck" if operation.blamed else "cycle" if on_cycle else "plain",
     }

@@ -1,0 +1,47 @@
+# Runs by hand and each night. Written by `splitbrain ci github`; it is yours to change.
+name: splitbrain-campaign
+on:
+  workflow_dispatch:
+  schedule:
+    - cron: "17 3 * * *"
+permissions:
+  contents: read
+jobs:
+  splitbrain:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v7
+      - name: Restore the findings of the nights
+        uses: actions/cache/restore@v6
+        with:
+          path: splitbrain-runs
+          key: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: splitbrain-campaign-20d332d2-
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.12"
+      - name: Install
+        run: |
+          pip install --no-cache-dir .
+      - name: Run the campaign
+        run: splitbrain campaign tests/campaign.toml --allow . --store splitbrain-runs --junit splitbrain.xml
+      - name: Report
+        if: ${{ !cancelled() }}
+        run: |
+          test ! -d splitbrain-runs || splitbrain runs prune --store splitbrain-runs --older-than 14d
+          splitbrain serve --store splitbrain-runs --export splitbrain-pages --allow .
+      - name: Save the findings of the nights
+        if: ${{ !cancelled() }}
+        uses: actions/cache/save@v6
+        with:
+          path: splitbrain-runs
+          key: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: splitbrain
+          path: |
+            splitbrain-runs
+            splitbrain-pages
+            splitbrain.xml

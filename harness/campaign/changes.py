@@ -1,0 +1,68 @@
+"""What has changed in the code of a campaign's systems since the night before.
+
+The artifact of a CI job has no Git history, so each campaign keeps its systems' source files until the next
+one has compared them with its own:
+
+STORE/campaigns/NAME/
+    sources/SYSTEM/        until the next campaign of the plan begins
+    changes/SYSTEM.diff    from the campaign before, if anything has changed
+"""
+
+from __future__ import annotations
+
+import shutil
+from difflib import unified_diff
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import writing
+from ..plugins import registry
+from ..plugins.allowed_code import code_files
+from ..plugins.source_files import is_ours, roots_of, source_of
+from ..report.code_changes import changes_file
+from ..support.typed_json import replace_file
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+SOURCES = "sources"
+
+
+def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> None:
+    """Keep the sources of some systems in a campaign's folder, and their difference from an earlier one's.
+
+    Raises:
+        UsageError: the folder can't be written.
+    """
+    for name in systems:
+        system = registry.find("systems", name).value
+        for path, file in _sources(system):
+            replace_file(folder / SOURCES / system.name / path, file.read_bytes())
+    if before is None:
+        return
+    for now in (folder / SOURCES).glob("*"):
+        then = before / SOURCES / now.name
+        if then.is_dir() and (difference := "".join(_difference(then, now))):
+            replace_file(changes_file(folder, now.name), difference)
+    with writing(before):
+        shutil.rmtree(before / SOURCES, ignore_errors=True)
+
+
+def _sources(system: type) -> Iterator[tuple[Path, Path]]:
+    """Yield the user's source files of a system, each after its path from the folder that holds them."""
+    file = Path(source_of(system))
+    for root in roots_of(file) if file.is_file() and not is_ours(system) else ():
+        for each in code_files(root):
+            if each.suffix in (".py", ".toml"):
+                yield each.relative_to(root.parent), each
+
+
+def _difference(then: Path, now: Path) -> Iterator[str]:
+    paths = {file.relative_to(top) for top in (then, now) for file in top.rglob("*") if file.is_file()}
+    for path in sorted(paths):
+        lines = unified_diff(_lines(then / path), _lines(now / path), f"a/{path}", f"b/{path}", lineterm="")
+        yield from (f"{line}\n" for line in lines)
+
+
+def _lines(file: Path) -> list[str]:
+    return file.read_text("utf-8", errors="replace").splitlines() if file.is_file() else []

@@ -1,0 +1,49 @@
+"""What a campaign would do, for `campaign --dry-run`. Reading the plan has found its mistakes already."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..findings.catalog import CLOSED
+from ..plugins import registry
+from .retests import due_retests
+from .schedule import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .execute import Campaign
+    from .plan import Plan, Test
+
+
+def outline_of(campaign: Campaign) -> dict[str, Any]:
+    """Return the tests of a campaign, and the findings that it would replay.
+
+    Raises:
+        UsageError: `findings.toml` is invalid.
+    """
+    tests = [test for test in campaign.tests if not test.canary]
+    weights = sum(test.weight for test in tests)
+    return {
+        "plan": campaign.record.source,
+        "tests": [{**_described(test), "share": test.weight / weights, "runs": test.runs} for test in tests],
+        "canaries": [_described(test) for test in campaign.tests if test.canary],
+        "replays": [due.finding.id for due in due_retests(campaign) if due.finding.state not in CLOSED],
+        "resumes": campaign.folder.name if campaign.goes_on else None,
+        "warnings": list(_warnings(campaign.plan, campaign.tests)),
+    }
+
+
+def _described(test: Test) -> dict[str, Any]:
+    fields = {name: getattr(test, name) for name in ("on", "workload", "faults", "bugs", "settings")}
+    return {"system": registry.find("systems", test.system).value.name, **fields}
+
+
+def _warnings(plan: Plan, tests: Sequence[Test]) -> Iterator[str]:
+    """Warn of a budget that may leave a test without a run, which makes the campaign inconclusive."""
+    count = sum(not test.canary for test in tests)
+    if plan.runs is not None and plan.runs < count:
+        yield f"`runs` is {plan.runs}, so some of the {count} tests will have no run."
+    seconds = sum(Share(test, 1).each for test in tests)
+    if plan.hours is not None and 3600 * plan.hours < seconds:
+        yield f"One run of each test and canary takes about {seconds:.0f} s, more than `hours` allows."

@@ -1,0 +1,98 @@
+"""What became of each finding from night to night, kept in the store's `findings/nights.jsonl`.
+
+A campaign appends a line when it has replayed a finding, and another when it ends. The later line replaces
+the earlier. `splitbrain findings replay` appends lines that belong to no campaign.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Literal
+
+from msgspec import DecodeError, Struct
+from msgspec.json import Decoder, encode
+
+from ..errors import writing
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from pathlib import Path
+
+NIGHTS = "findings/nights.jsonl"
+
+Change = Literal["new", "still failing", "returned", "gone", "not seen", "not replayed"]
+"""`not seen`: its replay passed, but that proves too little to call it gone."""
+FAILING: tuple[Change, ...] = ("new", "still failing", "returned")
+
+
+class Night(Struct, frozen=True, kw_only=True):
+    """What one campaign, or one replay of the open findings, saw of a finding."""
+
+    version: Literal[1] = 1
+    finding: str
+    campaign: str = ""
+    started: str
+    revision: str = ""
+    change: Change
+    tries: int = 0
+    """The runs that its replay took."""
+    reason: str = ""
+    """What the replay showed, in a sentence."""
+    showed: tuple[str, ...] = ()
+    """The findings that the replay showed. It may fail in another way than before."""
+    where: str | None = None
+    """The failing run of the replay, within the store."""
+    runs: int = 0
+    """How many of the campaign's own runs showed it, `of` how many. Replays are not among them."""
+    of: int = 0
+
+    @property
+    def is_failing(self) -> bool:
+        return self.change in FAILING
+
+    @property
+    def words(self) -> str:
+        """The change, with the number of tries where it rests on them."""
+        if self.change != "not seen":
+            return self.change
+        return f"not seen in {self.tries:,} {'try' if self.tries == 1 else 'tries'}"
+
+
+_LINE = Decoder(Night)
+
+
+def read_nights(store: Path) -> list[Night]:
+    """Return the nights of all findings, the oldest first."""
+    nights: dict[tuple[str, str], Night] = {}
+    with suppress(FileNotFoundError, NotADirectoryError), (store / NIGHTS).open("rb") as lines:
+        for line in lines:
+            with suppress(DecodeError):  # a damaged line costs one night of one finding
+                night = _LINE.decode(line)
+                nights[night.finding, night.campaign or night.started] = night
+    return sorted(nights.values(), key=lambda night: night.started)
+
+
+def record_nights(store: Path, nights: Iterable[Night]) -> None:
+    """Append to the nights of a store.
+
+    Raises:
+        UsageError: the store can't be written.
+    """
+    path, lines = store / NIGHTS, b"".join(encode(night) + b"\n" for night in nights)
+    if lines:
+        with writing(path):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            with path.open("a+b", buffering=0) as file:
+                file.seek(max(0, file.tell() - 1))
+                is_torn = file.read(1) not in (b"", b"\n")
+                file.write(b"\n" * is_torn + lines)
+
+
+def last_gone(nights: Sequence[Night]) -> Night | None:
+    """Return the last night on which a finding was gone, if there is one."""
+    return next((night for night in reversed(nights) if night.change == "gone"), None)
+
+
+def last_onset(nights: Sequence[Night]) -> Night | None:
+    """Return the last night on which a finding was new or returned, if there is one."""
+    return next((night for night in reversed(nights) if night.change in ("new", "returned")), None)

@@ -1,0 +1,93 @@
+"""The page of a finding: all that a morning's triage needs of it. No code of the system is run to make it."""
+
+from __future__ import annotations
+
+import shlex
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+
+from ..errors import UsageError
+from ..findings.catalog import WANTING, Sighting
+from ..plugins.allowed_code import CODE, allowing
+from ..store.directory import RunDirectory
+from .code_changes import changes_before, read_changes
+from .findings import folder_of, night_in_words, rows_of, sighting, state_of
+from .stored_story import read_story
+from .text import clock
+from .witness.page import section_of
+from .witness.view import POSITIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from ..findings.catalog import Finding
+    from ..findings.nights import Night
+
+MAX_CHANGED_LINES = 400
+
+
+def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
+    """Return what `finding.html` needs, apart from the finding's runs."""
+    folder, changes = folder_in_store(store, finding), changes_before(store, finding)
+    changed = read_changes(changes).splitlines() if changes else []
+    violation = _witness(folder, finding.kind) if folder else None
+    return {
+        "id": finding.id,
+        "state": state_of(finding),
+        "wanting": finding.state in WANTING,
+        "sentence": violation["witness"].summary if violation else finding.sentence,
+        "facts": [(name, text) for name, text in rows_of(finding) if name != "state"],
+        "violation": violation,
+        "positions": POSITIONS,
+        "clock": clock,
+        "story": read_story(finding.replay),
+        "changed": changed[:MAX_CHANGED_LINES],
+        "changed_in_all": len(changed),
+        "nights": [_night(store, night) for night in reversed(finding.nights)],
+        "download": f"/download/{quote(finding.id)}.zip" if folder else "",
+        "commands": list(_commands(store, finding, folder)),
+    }
+
+
+def folder_in_store(store: Path, finding: Finding) -> Path | None:
+    """Return the smallest run of a finding, unless a link leads from there out of the store."""
+    folder = folder_of(finding)
+    return folder if folder is not None and folder.resolve().is_relative_to(store.resolve()) else None
+
+
+def _witness(run: Path, kind: str) -> dict[str, Any] | None:
+    with suppress(UsageError):  # the rest of the page is still of use
+        verdict = RunDirectory(run).read("verdict.json")
+        for violation in verdict.get("violations", ()):
+            if violation["kind"] == kind:
+                return section_of(violation, verdict.get("context"), "v1")
+    return None
+
+
+def _night(store: Path, night: Night) -> dict[str, Any]:
+    has_page = night.campaign and (store / "campaigns" / night.campaign / "summary.json").is_file()
+    return {
+        "when": sighting(Sighting(night.started, "")),
+        "link": f"/campaign/{quote(night.campaign)}" if has_page else "",
+        "revision": night.revision,
+        "change": night.words,
+        "word": "invalid" if night.is_failing else "valid" if night.change == "gone" else "unknown",
+        "told": night_in_words(night),
+    }
+
+
+def _commands(store: Path, finding: Finding, folder: Path | None) -> Iterator[tuple[str, str]]:
+    """A page is often read on a machine that has never allowed the code, so its commands do."""
+    allowed = allowing([str(folder / CODE)] if folder and (folder / CODE).is_dir() else [])
+
+    def command(verb: str, *words: object) -> str:
+        return shlex.join(["splitbrain", verb, *map(str, words)])
+
+    yield "Repeat it, with your working copy if there is one", command("replay", finding.replay, *allowed)
+    if finding.is_simulated:
+        yield "Find the events that decided it", command("explain", finding.replay, "--cause", *allowed)
+    if folder is not None:
+        yield "Write a bug report", command("report", folder, "--issue", f"issue-{finding.id}")
+    yield "Read this in a terminal", command("findings", "show", finding.id, "--store", store)

@@ -1,0 +1,79 @@
+"""Writes the pages of a campaign and of its findings into the store, where they open from disk.
+
+They are the served pages, with each link led to the file that has its page, or else dropped:
+
+    /campaign/NAME     campaigns/NAME/report.html
+    /finding/ID        findings/ID.html
+    /download/ID.zip   findings/ID.zip
+    /run/PATH          PATH/report.html
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from html import escape, unescape
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, unquote
+
+from ..errors import UsageError
+from ..findings.catalog import SMALLEST
+from ..report.campaign_page import render_campaign_page
+from ..report.run_page import REPORT
+from ..support.typed_json import replace_file
+from .run_links import rewrite_links
+from .site import Site
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+    from pathlib import Path
+
+ANCHOR = re.compile(r'<a href="(/[^"]*)"([^>]*)>(.*?)</a>', re.DOTALL)
+FILES = {
+    "campaign": f"campaigns/{{}}/{REPORT}",
+    "finding": f"{SMALLEST}/{{}}.html",
+    "download": f"{SMALLEST}/{{}}",
+    "run": f"{{}}/{REPORT}",
+}
+
+
+def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
+    """Write the pages of a campaign whose summary is stored, of its findings, and of their reported runs.
+
+    Raises:
+        UsageError: the campaign's page can't be written.
+    """
+    site, own = Site(store, static=True, layout="base.html"), f"/campaign/{quote(summary['campaign'])}"
+    addresses = [own]
+    for each in summary["findings"]:
+        addresses += [f"/finding/{quote(each['id'])}", f"/download/{quote(each['id'])}.zip"]
+        run = each["in_campaign"]["run"]
+        if run and os.path.isfile(f"{run}/{REPORT}"):  # noqa: PTH113  it never raises
+            addresses.append(f"/run/{quote(os.path.relpath(run, store))}")
+    pages = {address: page for address in addresses[1:] if (page := site.page(address)).is_ok}
+    written = {own, *pages}
+    text = render_campaign_page(summary)
+    replace_file(store / _file_of(own), _linked(text, own, written, store))
+    for address, page in pages.items():
+        with suppress(UsageError):  # the campaign's result stands without it
+            content = page.download or _linked(page.text, address, written, store)
+            replace_file(store / _file_of(address), content)
+
+
+def _file_of(address: str) -> str:
+    kind, _, name = address.strip("/").partition("/")
+    return FILES[kind].format(unquote(name)) if name and kind in FILES else ""
+
+
+def _linked(text: str, address: str, written: Collection[str], store: Path) -> str:
+    folder = PurePosixPath(_file_of(address)).parent
+
+    def anchor(found: re.Match[str]) -> str:
+        file = _file_of(target := unescape(found[1]))
+        if not file or not (target in written or (store / file).is_file()):
+            return found[3]
+        return f'<a href="{escape(quote(os.path.relpath(file, folder)))}"{found[2]}>{found[3]}</a>'
+
+    return rewrite_links(address, text, lambda part: ANCHOR.sub(anchor, part))

@@ -1,0 +1,29 @@
+"""The project's nightly campaign is a user's: a plan, and the job that `splitbrain ci` writes for it."""
+
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from splitbrain.main import main
+from splitbrain.plugins import registry
+
+ROOT = Path(__file__).parents[2]
+PLAN, JOB = "tests/campaign.toml", ".github/workflows/campaign.yml"
+COMMAND = ["ci", "github", PLAN, "--install", "."]
+
+
+def test_the_plan_has_every_reference_system():
+    simulated = tomllib.loads((ROOT / PLAN).read_text())["tests"][0]["system"]
+    assert {registry.registered_as("systems", name) for name in simulated} == {
+        registry.registered_as("systems", name) for name in registry.names("systems")
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.every_push
+def test_the_job_is_as_ci_writes_it(monkeypatch, capsys):
+    monkeypatch.chdir(ROOT)
+    assert main([*COMMAND, "--output", "-"]) == 0
+    remedy = f"run: splitbrain {' '.join(COMMAND)} --output - > {JOB}"
+    assert capsys.readouterr() == ((ROOT / JOB).read_text(), ""), remedy
