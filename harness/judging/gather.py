@@ -15,6 +15,7 @@ from splitbrain.checkers.protocols.background_jobs import END, READY
 from splitbrain.histories.errors import Convention
 from splitbrain.systems.contract import SECOND
 
+from ..agent.disk.crash_points import ANY_POINT
 from ..backends.capabilities import OWN_CLIENT, can
 from ..compat.verdicts import was_adapters_mistake
 from ..maelstrom.workloads import Converging
@@ -45,6 +46,9 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
     claims["strikes_messages"] = bool(spec.plan.trials)
+    claims["aimed_series"] = [
+        fault.id for fault in spec.plan.faults if fault.when is not None and fault.when.effect != ANY_POINT
+    ]
     if END in workload.awaited_notes:
         options = {**workload.options, **spec.workload_options}
         claims["job_patience"] = round(options.get("patience", 0) * SECOND)

@@ -68,7 +68,7 @@ def operations(until=16.0, step=0.1, kinds=Registers.functions, outcome=lambda _
     return build_history([line for _, line in sorted(lines, key=lambda each: each[0])])
 
 
-def gates(history=None, records=None, notes=NOTES, system=Available, remarks=()):
+def gates(history=None, records=None, notes=NOTES, system=Available, remarks=(), aimed=()):
     history = operations() if history is None else history
     records = [record()] if records is None else records
     facts = Facts(
@@ -79,6 +79,7 @@ def gates(history=None, records=None, notes=NOTES, system=Available, remarks=())
         now=FOREVER,
         faults=records,
         errors=remarks,
+        aimed_series=aimed,
     )
     found = sanity_checks(facts, notes)
     return {gate.gate: gate for gate in found}
@@ -237,6 +238,13 @@ def test_a_trigger_that_never_fired_fails_its_own_gate_alone():
     assert failed(records=[never]) == {"triggers-fired"}
     fired = record(triggered=True, triggered_by={"node": "n1", "effect": "send vote"})
     assert failed(records=[fired]) == set()
+
+
+def test_a_series_that_names_its_point_has_to_strike_there_and_not_only_before_the_recovery():
+    blind = record("cut.1", series="cut")
+    aimed = record("cut.2", series="cut", triggered=True, triggered_by={"node": "n1", "effect": "rename log"})
+    assert failed(records=[blind], aimed=["cut"]) == {"triggers-fired"}
+    assert failed(records=[blind, aimed], aimed=["cut"]) == failed(records=[blind]) == set()
 
 
 def test_a_fault_whose_trigger_fired_but_which_could_not_begin_did_not_bite():

@@ -62,6 +62,8 @@ class Facts:
     """Nodes that have to answer a final read, whatever they did before."""
     strikes_messages: bool = False
     """Whether each fault was aimed at a message of its node, which shows that the node was at work."""
+    aimed_series: Collection[str] = ()
+    """The ids of the plan's series of strikes that name their crash point."""
     errors: Sequence[str] = ()
     """The harness's own."""
 

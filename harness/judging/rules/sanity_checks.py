@@ -30,7 +30,7 @@ from .service import calm_spans
 from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import System
@@ -51,7 +51,7 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
         _moved(notes, facts.system),
         _took_effect(facts),
         _ended(facts.faults),
-        _fired(facts.faults),
+        _fired(facts.faults, facts.aimed_series),
         _attempted(facts.faults, functions),
         availability.during_faults(),
         availability.after_faults(),
@@ -162,14 +162,17 @@ def _ended(records: Sequence[FaultRecord]) -> Gate:
     return _counted("faults-ended", "ended", len(began), missing)
 
 
-def _fired(records: Sequence[FaultRecord]) -> Gate:
+def _fired(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
     triggered = [record for record in records if record.triggered]
     missing = {
         record.id: record.error or "its trigger never fired"
         for record in triggered
         if record.triggered_by is None
     }
-    return _counted("triggers-fired", "fired", len(triggered), missing)
+    # A series that aims at a recovery first strikes at no point, and withdraws the strikes that miss.
+    only_blind = {record.series for record in records} - {record.series for record in triggered}
+    unreached = {name: "its trigger never fired" for name in aimed_series if name in only_blind}
+    return _counted("triggers-fired", "fired", len(triggered) + len(unreached), missing | unreached)
 
 
 def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
