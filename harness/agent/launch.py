@@ -42,6 +42,8 @@ class Launch(TypedDict, total=False):
     restart_command: list[str]
     """The command of every start after the first that came up."""
     prepare: list[list[str]]
+    prepared: str
+    """A folder in which the result of `prepare` may be kept for later runs (`servers/prepared.py`)."""
     files: dict[str, str]
     environment: dict[str, str]
     version_command: list[str] | None

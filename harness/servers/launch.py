@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -27,6 +28,8 @@ RESTART: Mapping[object, Any] = {False: "no", True: "always", "on-failure": "on-
 
 WEB_PORTS = {"http": 80, "https": 443}
 
+PREPARED = "SPLITBRAIN_PREPARED"
+"""The variable by which a sweep gives its runs a folder for prepared databases."""
 TIMEOUT_SHARE = 0.9
 """A client library gets this share of the operation timeout, so that its own error is what is recorded."""
 
@@ -132,6 +135,7 @@ def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: di
         "start": start,
         "restart_command": restart,
         "prepare": prepare,
+        "prepared": os.environ.get(PREPARED, ""),
         "files": files,
         "environment": environment,
         "version_command": version_command,

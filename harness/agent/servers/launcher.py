@@ -41,6 +41,7 @@ from .account import Account
 from .backtrace import allow_core_dumps
 from .container import Container, Created
 from .events import variables
+from .prepared import PreparedFolder
 from .sandbox import in_sandbox
 
 if TYPE_CHECKING:
@@ -70,6 +71,8 @@ class Launcher:
         self._pipe = JsonPipe(self._loop.selector, os.dup(0), os.dup(1), self._order, lambda: self._exit(0))
         self._probes = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._config: dict[str, Any] = {}
+        self._prepared: PreparedFolder | None = None
+        """Set if this incarnation sets the node up."""
         self._commands: list[list[str]] = []
         self._child: subprocess.Popen[bytes] | Created | None = None
         self._container: Container | None = None
@@ -132,7 +135,8 @@ class Launcher:
         if config["set_up"]:
             for name, text in config["files"].items():
                 self._account.write(Path(config["home"], name), text)
-            self._commands += config["prepare"]
+            self._prepared = PreparedFolder(config)
+            self._commands += [] if self._prepared.restore() else config["prepare"]
         self._commands.append(config["command"])
         self._next()
 
@@ -187,7 +191,8 @@ class Launcher:
     def _next(self) -> None:
         command, config = self._commands.pop(0), self._config
         is_server = not self._commands
-        if is_server and config["set_up"]:
+        if is_server and self._prepared is not None:
+            self._prepared.keep()
             self._pipe.write({"set_up": True})
         if is_server and config["ask_version"] and config["version_command"]:
             self._pipe.write({"version": self._version()})
