@@ -148,6 +148,8 @@ class DiskPoint:
     """How often it was seen while the server was up."""
     recovering: int = 0
     """How often in a restart. The rest were in its first start."""
+    watched: int = 0
+    """How often while a trigger with `where.watch` only counted calls."""
 
 
 @dataclass(frozen=True)

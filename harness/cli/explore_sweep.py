@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
+import tempfile
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from .. import __version__
 from ..backends.capabilities import OWN_CLIENT, OWN_FILES, can, is_simulated
 from ..backends.netns.network import become_root
 from ..errors import UsageError
@@ -15,20 +19,21 @@ from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..report.output_files import write_text
 from ..report.progress import LiveLine
-from ..report.sweep import render_sweep, render_sweep_page
+from ..report.sweep import announcement, render_sweep, render_sweep_page
 from ..search.real.search import Budget, Search
 from ..search.real.space import Space, open_space
 from ..search.sweep.crash_points import DiskSteps
 from ..search.sweep.grid import Grid, Result, resumed
 from ..search.sweep.messages import MessageSteps
 from ..search.sweep.sweep import Sweep
-from ..search.sweep.verdict import verdict_of_sweep
+from ..search.sweep.verdict import tiers_of, verdict_of_sweep
+from ..servers.launch import PREPARED
 from ..verdict import exit_code
 from .explore_real import run_options, until_enough
 from .options import emit
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ..search.real.search import Progress
     from ..search.sweep.steps import Steps
@@ -43,18 +48,22 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     """Sweep, write the page and print the verdict; return the exit code."""
     space, steps = _open(options)
     folder, digest = store / space.system.name, _digest(space, steps, options["lease"])
-    grid = Grid(digest=digest)
+    grid = Grid(digest=digest, splitbrain=__version__)
     if options["resume"]:
         grid = resumed(folder / STATE, digest)
     become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
     sweep = Sweep(space, steps, grid, folder / STATE, options["first"])
     budget = Budget(options["seconds"], options["seeds"], options["jobs"])
-    with LiveLine() as line:
+    announced: set[str] = set()
+    with _sharing_prepared_folders(), LiveLine() as line:
 
         def is_enough(now: Progress) -> bool:
             line.say(f"{now.seconds:5.0f} s  {_progress(sweep)}", now.seconds)
-            # A resumed sweep learns first, since its verdict needs the books.
-            if options["fail_fast"] and not sweep.is_learning and grid.has_confirmed_finding:
+            for found, experiment in grid.confirmed():
+                if found.finding not in announced:
+                    announced.add(found.finding)
+                    line.tell(announcement(found, experiment))
+            if options["fail_fast"] and _has_its_answer(sweep):
                 return True
             return budget.seconds is not None and now.seconds > budget.seconds
 
@@ -64,6 +73,17 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     write_text(folder / PAGE, render_sweep_page(verdict))
     emit(json.dumps(verdict) if json_output else render_sweep(verdict))
     return exit_code(verdict)
+
+
+@contextmanager
+def _sharing_prepared_folders() -> Iterator[None]:
+    """Let the runs of the block initialise each database once, and copy it from then on."""
+    with tempfile.TemporaryDirectory(prefix="splitbrain-prepared-", ignore_cleanup_errors=True) as folder:
+        os.environ[PREPARED] = folder
+        try:
+            yield
+        finally:
+            del os.environ[PREPARED]
 
 
 def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
@@ -103,6 +123,16 @@ def _digest(space: Space, steps: Steps, lease: float | None) -> str:
     return digest.hexdigest()
 
 
+def _has_its_answer(sweep: Sweep) -> bool:
+    """A violation under the plain load settles the verdict, but the first tier may still show its cause."""
+    causes = [experiment for _, experiment in sweep.grid.confirmed()]
+    if any(causes) or not causes or sweep.is_learning:
+        return any(causes)
+    first = [tier for tier in tiers_of(sweep) if tier["tier"] == 1]
+    is_confirming = any(experiment.found for experiment in sweep.grid.experiments)
+    return not is_confirming and all(tier["done"] == tier["trials"] for tier in first)
+
+
 def _progress(sweep: Sweep) -> str:
     if sweep.is_learning:
         return "learning the steps"
@@ -111,4 +141,5 @@ def _progress(sweep: Sweep) -> str:
     in_shared_runs = (found for found in sweep.grid.in_shared_runs if found.is_certain)
     of_trials = (found for experiment in experiments for found in experiment.found)
     kinds = dict.fromkeys(found.kind for found in (*of_trials, *in_shared_runs))
-    return f"{done:,} of {len(experiments):,} trials  found: {', '.join(kinds) or 'nothing'}"
+    tier = next((f"tier {tier['tier']}  " for tier in tiers_of(sweep) if tier["done"] < tier["trials"]), "")
+    return f"{tier}{done:,} of {len(experiments):,} trials  found: {', '.join(kinds) or 'nothing'}"

@@ -50,6 +50,7 @@ def conclude(
     violated: str = "",
     bugs: Sequence[str] = (),
     doubts: Iterable[Doubt] = (),
+    leading: Iterable[Doubt] = (),
     unit: str = "run",
 ) -> Summary:
     """Return the verdict on some runs.
@@ -60,9 +61,10 @@ def conclude(
         violated: the reason if a run had a violation.
         bugs: the seeded bugs that the runs should have shown.
         doubts: those that only this command has.
+        leading: those of its own that explain the common ones, and so come before them.
         unit: what the command calls a run, such as "trial".
     """
-    all_doubts = (*doubts_about(tally, bugs, unit), *doubts)
+    all_doubts = (*leading, *doubts_about(tally, bugs, unit), *doubts)
     return summary_of(
         tally.runs,
         passed,

@@ -72,6 +72,8 @@ class _DiskConditions(Struct, forbid_unknown_fields=True):
     recovery: bool = False
     failing: bool = False
     prefer: tuple[tuple[str, str], ...] = ()
+    besides: tuple[str, ...] = ()
+    watch: Annotated[float, Meta(ge=0, le=3600)] = 0.0
     stall: Annotated[float, Meta(ge=0, le=10)] = 0.0
 
 

@@ -36,6 +36,7 @@ MESSAGE_FAULTS: dict[FaultName, str] = {
 }
 HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
 MAX_STALL_SECONDS = 86_400
+MAX_REPEATS = 1_000
 RIVAL_SECONDS = 5.0
 """Extra seconds for an overdue rival, unless its messages show that it is blocked."""
 OVERDUE_FACTOR = 2
@@ -67,7 +68,7 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
     """A request from the role `asker`, or from "clients", to the role `asked`.
 
     `occurrence` counts from the start of the operation, or from the previous fault of the trial. With `only`,
-    just the messages with that mark count.
+    just the messages with that mark count. With `unlike`, just those whose reply has none of these shapes.
     """
 
     asker: str
@@ -75,11 +76,12 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
     label: str
     occurrence: Positive = 1
     only: Mark | None = None
+    unlike: tuple[str, ...] | None = None
 
     @property
     def is_known_by_reply(self) -> bool:
         """Whether it is a poll that found work. Its request has passed by the time that is known."""
-        return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA)
+        return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA) or self.unlike is not None
 
     @property
     def kind(self) -> MessagePoint:
@@ -102,7 +104,7 @@ class MessageFault(Struct, frozen=True, forbid_unknown_fields=True, omit_default
 
     def __post_init__(self) -> None:
         if self.fault in (HOLD_REQUEST, LOSE_REQUEST) and self.at.is_known_by_reply:
-            raise ValueError(f"{self.fault} comes too late at a point with `only` {self.at.only}")
+            raise ValueError(f"{self.fault} comes too late at a point that is known by its reply")
         if self.fault == KILL and self.at.asker == CLIENTS:
             raise ValueError("the clients can't be killed")
         if (self.fault == STALL) != bool(self.seconds):
@@ -129,11 +131,14 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
 
     The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
     trial to count. A trial that `listens` waits until the work that it caused in the background has ended.
-    Before the first of those, the cluster is listened to at rest: for `rest` seconds, if that is given.
-    If it also `settles`, it waits likewise after each call `before` it, and at its end.
+    If it also `settles`, it waits likewise after each call `before` it, and at its end. The cluster is
+    listened to at rest before the first trial that listens, and before any that gives the seconds as `rest`.
     `takes` is how many seconds the operation or the rival needs at most when nothing holds it up.
     `nodes` has the node to which the operation goes and that of the rival, among those that clients use.
     `delay` is how many seconds after the start of a hold the rival begins.
+    `repeats` is for a step that comes only on some calls: how often the operation may be called again until
+    its fault strikes, and the rival until it has sent the held request too.
+    `stops_if_broken` leaves out the later trials if a property is broken after this one.
     """
 
     before: tuple[Call, ...] = ()
@@ -148,6 +153,8 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     takes: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
     nodes: NodePair = FIRST_TWO_NODES
     delay: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
+    repeats: Annotated[int, Meta(ge=0, le=MAX_REPEATS)] = 0
+    stops_if_broken: bool = False
 
     def __post_init__(self) -> None:
         if any(fault.fault in HOLDS for fault in self.faults[1:]):
@@ -164,7 +171,7 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     def patience(self) -> float:
         """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
         # The operation may run until it is overdue, then wait as long for its rival, and then go on.
-        running = 3 * self.overdue_after
+        running = (3 + self.repeats) * self.overdue_after
         stalls = sum(fault.seconds for fault in self.faults)
         return stalls + self.delay + self.rest + running + 2 * RIVAL_SECONDS
 

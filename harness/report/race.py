@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import re
+from dataclasses import dataclass, replace
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ..backends.base import CLIENTS
 from ..faults import trials
 from ..faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
 from ..runner.trials.idle import unasked_roles
-from ..runner.trials.labels.sql import first_table
+from ..runner.trials.labels.base import ANYTHING
+from ..runner.trials.labels.sql import first_table, verb_and_table
 from ..spec.trial_log import Message, TrialRecord
 from ..support.typed_json import from_json
 from .text import GAP, as_json, shorten, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
-MAX_LINES = 40
+MAX_LINES = 80
+BRIEF_CHARACTERS = 60
+"""A longer statement is shown as its verb and its table."""
 WAITED_NS = 100_000_000
 MAX_LABEL_CHARACTERS = 160
 STRUCK = {
@@ -34,6 +39,10 @@ class Line(NamedTuple):
     is_rival: bool
     text: str
     note: str = ""
+    brief: str = ""
+    """The text with a long statement as its verb and table."""
+    weight: int = 0
+    """How much it matters, if not all lines can be shown."""
 
 
 @dataclass(frozen=True)
@@ -45,6 +54,17 @@ class Race:
     titles: list[str]
     lines: list[Line]
     sentence: str
+    left_out: int = 0
+
+    def abridged(self, most: int) -> Race:
+        """Return the race with brief lines. Of more than `most`, those that matter most are kept."""
+        kept = list(range(len(self.lines)))
+        if len(kept) > most:
+            struck = next((place for place in kept if self.lines[place].note), 0)
+            kept = [place for place in kept if self.lines[place].weight]
+            kept.sort(key=lambda place: (-self.lines[place].weight, abs(place - struck)))
+        lines = [self.lines[place]._replace(text=self.lines[place].brief) for place in sorted(kept[:most])]
+        return replace(self, lines=lines, left_out=len(self.lines) - len(lines))
 
 
 def race_of(context: Mapping[str, Any] | None) -> Race | None:
@@ -54,7 +74,14 @@ def race_of(context: Mapping[str, Any] | None) -> Race | None:
     trial = from_json(Trial, context["trial"]["planned"], "The verdict's trial")
     record = from_json(TrialRecord, context["trial"]["recorded"], "The verdict's trial")
     struck = trial.faults[: record.struck]
-    lines = sorted(line for message in _worth_showing(record) for line in _lines(message, record, struck[0]))
+    shown = [one for one in _worth_showing(record) if one.side != "later" or one.fault or not trial.then]
+    lines = sorted(
+        line._replace(
+            brief=line.text.replace(_label(message), brief(message.label)), weight=_weight(message, shown)
+        )
+        for message in shown
+        for line in _lines(message, record, struck[0])
+    )
     first_fault = next((number for number, line in enumerate(lines) if line.note), 0)
     start = max(0, first_fault - MAX_LINES // 3)
     titles = [call_in_words(trial.operation)]
@@ -66,6 +93,18 @@ def race_of(context: Mapping[str, Any] | None) -> Race | None:
 
 def call_in_words(call: Call) -> str:
     return " ".join([call.f, *(as_json(part) for part in (call.key, call.value) if part is not None)])
+
+
+def brief(step: str) -> str:
+    """Return a step or a label with a long statement as its verb and table: `SELECT … FROM orders`."""
+    parts = re.fullmatch(r"(\S+ > \S+: )?(.*?)( #\d+)?", step, re.DOTALL)
+    assert parts is not None
+    link, statement, occurrence = parts.groups("")
+    is_generated = re.search(r'"\w+"\."\w+"', statement) is not None
+    found = verb_and_table(statement)
+    if found is None or (len(statement) <= BRIEF_CHARACTERS and not is_generated):
+        return step
+    return f"{link}{found}{occurrence}"
 
 
 def shorten_step(step: str, longest: int) -> str:
@@ -95,9 +134,24 @@ def _worth_showing(record: TrialRecord) -> Iterator[Message]:
             yield message
 
 
+def _label(message: Message) -> str:
+    return shorten_step(message.label, MAX_LABEL_CHARACTERS)
+
+
+def _weight(message: Message, shown: Sequence[Message]) -> int:
+    """The struck request and the calls matter most, then all that uses the same data, then other writes."""
+    struck = [other for other in shown if other.fault]
+    if message.asker == CLIENTS or any(other.kind == message.kind for other in struck):
+        return 3 + bool(message.fault)
+    data = {*message.touches} - {ANYTHING}
+    if any(data.intersection(other.touches) for other in struck):
+        return 2
+    return int(message.may_write and bool(data))
+
+
 def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> Iterator[Line]:
     is_rival = message.side == "rival"
-    asked = f"{message.node} > {message.asked}: {shorten_step(message.label, MAX_LABEL_CHARACTERS)}"
+    asked = f"{message.node} > {message.asked}: {_label(message)}"
     if message.side == "either":
         asked = f"(either of the two) {asked}"
     answered = asked
@@ -126,14 +180,25 @@ def _has_waited(message: Message) -> bool:
     return trials.REPLY_NAMES_KEY in message.marks or (message.answered or 0) - message.sent > WAITED_NS
 
 
-def render_race(race: Race, width: int) -> list[str]:
-    """Return the columns as lines of text."""
+def _in_one_row(text: str, column: int) -> str:
+    """Drop the nodes of a line, and then what follows the table of its statement. The reply stays."""
+    request, arrow, reply = (text.partition(": ")[2] or text).partition(" -> ")
+    room = max(column - len(arrow + reply), column // 2)
+    return (
+        (request if len(request) <= room else shorten(request.replace(" … FROM", ""), room)) + arrow + reply
+    )
+
+
+def render_race(race: Race, width: int, *, is_narrow: bool = False) -> list[str]:
+    """Return the columns as lines of text. `is_narrow` shortens messages instead of wrapping them."""
     separator = " | "
     column = (width - len(separator) * (len(race.titles) - 1)) // len(race.titles)
     rows = [race.titles, ["-" * column] * len(race.titles)]
     for line in race.lines:
         cells = [""] * len(race.titles)
         cells[line.is_rival] = line.text
+        if is_narrow and len(line.text) > column:
+            cells[line.is_rival] = _in_one_row(line.text, column)
         if line.note:
             cells[line.is_rival] += f" [{line.note.upper()}]"
         rows.append(cells)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -9,19 +10,21 @@ from typing import TYPE_CHECKING, Any
 from ..search.sweep.grid import RIVAL_PLACES
 from ..store.directory import RunDirectory, is_run
 from .pages import render
-from .race import Race, race_of, render_race, shorten_step
+from .race import Race, brief, race_of, render_race, shorten_step
 from .text import GAP, plural, printable, terminal_width, wrap
 from .verdict import WORDS, command_line, headline, indented, joined
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
+
+    from ..search.sweep.grid import Experiment, Found
 
 MIN_STEP_WIDTH = 30
-MAX_ENTRIES = 5
-"""Of one reason, in the terminal. The page and the JSON have all."""
+MAX_RACE_LINES, MAX_RACE_ROWS = 14, 23
+"""The messages of a race in the terminal, and the rows that they may take."""
 SHORT_RESULTS = {"not reached": "missed", "not judged": "unjudged", "not tried": "."}
 LEGEND = {
-    "not reached": "missed: the step did not come",
+    "not reached": "missed: the fault did not strike this step",
     "not judged": "unjudged: the run proved nothing",
     "not tried": "a dot: not tried yet",
 }
@@ -30,16 +33,20 @@ LEGEND = {
 def render_sweep(verdict: Mapping[str, Any]) -> str:
     """Return the verdict as text."""
     width = terminal_width()
-    remarks = [line for remark in verdict["remarks"] for line in wrap(remark, width, GAP)]
+    remarks = [line for remark in verdict["remarks"] for line in wrap(brief_heading(remark), width, GAP)]
     findings = [_finding(violation, width) for violation in verdict["violations"]]
     effort = f"{plural(verdict['runs'], 'run')} in {verdict['seconds']:.0f} s."
     return joined(
         [
-            [*headline(verdict, width), *remarks],
+            [*headline({**verdict, "reason": brief_heading(verdict["reason"])}, width), *remarks],
             _grid(verdict, width),
-            _books(verdict["books"], width),
+            _not_struck(verdict["messages"], width),
             *findings,
-            [effort, *(f"steps:  {run}" for run in verdict["learned_from"]), f"page:   {verdict['page']}"],
+            [
+                effort,
+                *(f"steps:  {run}" for run in verdict["learned_from"][-1:]),
+                f"page:   {verdict['page']}",
+            ],
         ]
     )
 
@@ -49,7 +56,7 @@ def render_sweep_page(verdict: Mapping[str, Any]) -> str:
     findings = [
         {
             **violation,
-            "sentence": _cause_in_words(violation["cause"]),
+            "sentence": _cause_in_words(violation),
             "race": _race_in(violation),
             "command": command_line("repeat", "replay", violation["run"]).removeprefix("repeat: "),
         }
@@ -63,9 +70,20 @@ def render_sweep_page(verdict: Mapping[str, Any]) -> str:
         groups=_groups(verdict),
         findings=findings,
         numbers=numbers,
-        accounts=_accounts(verdict["books"]),
-        totals=_totals(verdict["books"]),
     )
+
+
+def announcement(found: Found, experiment: Experiment | None) -> str:
+    """Return the line that shows a finding while the sweep goes on."""
+    cause = "the plain load"
+    if experiment is not None:
+        cause = f"{experiment.fault} at `{brief(experiment.step)}` ({brief_heading(experiment.group)})"
+    return printable(f"Found {found.kind} by {cause}: {found.summary} See {found.run}")
+
+
+def brief_heading(heading: str) -> str:
+    """Return a heading or a sentence in which each step between backticks is brief."""
+    return re.sub(r"`([^`]+)`", lambda step: f"`{brief(step[1])}`", heading)
 
 
 def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
@@ -86,90 +104,86 @@ def _cell_text(cell: Mapping[str, Any] | None) -> str:
     return printable("+".join(cell["kinds"]) or SHORT_RESULTS.get(cell["result"], cell["result"]))
 
 
+def _is_folded(row: Mapping[str, Any]) -> bool:
+    return all(cell["result"] in ("ok", "not tried") for cell in row["cells"].values())
+
+
+def _folded(rows: Sequence[Mapping[str, Any]]) -> str:
+    """Count rows that have nothing to show."""
+    results = [{cell["result"] for cell in row["cells"].values()} for row in rows]
+    counts = {"all ok": results.count({"ok"}), "not tried yet": results.count({"not tried"})}
+    counts["ok so far"] = len(rows) - sum(counts.values())
+    return ", ".join(f"{plural(count, 'step')} {words}" for words, count in counts.items() if count)
+
+
 def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
-    if not verdict["grid"]:
-        return []
+    """Return the rows that need a look. The others are counted under each heading, and are on the page."""
+    shown = [row for row in verdict["grid"] if not _is_folded(row)]
     faults = list(verdict["faults"])
-    tops, _, bottoms = zip(*(fault.rpartition("-") for fault in faults), strict=True)
+    parts = [fault.rpartition("-") for fault in faults]
     widths = [
-        max(len(top), len(bottom), *(len(_cell_text(row["cells"].get(fault))) for row in verdict["grid"]))
-        for fault, top, bottom in zip(faults, tops, bottoms, strict=True)
+        max(len(top), len(bottom), *(len(_cell_text(row["cells"].get(fault))) for row in shown))
+        for fault, (top, _, bottom) in zip(faults, parts, strict=True)
     ]
-    longest_step = max(len(row["step"]) for row in verdict["grid"])
+    longest_step = max((len(brief(row["step"])) for row in shown), default=0)
     room = width - sum(widths) - len(GAP) * (len(widths) + 1)
     step_width = min(longest_step, max(MIN_STEP_WIDTH, room))
 
-    def line(step: str, cells: Any) -> str:
+    def line(step: str, cells: Sequence[str]) -> str:
         padded = (cell.ljust(own) for cell, own in zip(cells, widths, strict=True))
-        return GAP.join(["", shorten_step(printable(step), step_width).ljust(step_width), *padded]).rstrip()
+        return GAP.join(
+            ["", shorten_step(printable(brief(step)), step_width).ljust(step_width), *padded]
+        ).rstrip()
 
-    lines = list(filter(None, [line("", tops), line("", bottoms)]))
+    heads = [line("", [part[place] for part in parts]) for place in (0, 2)]
+    lines = list(filter(None, heads)) if shown else []
     for heading, rows in _groups(verdict):
-        lines += wrap(heading, width)
+        folded = _folded(list(filter(_is_folded, rows)))
+        if all(map(_is_folded, rows)):
+            lines += wrap(f"{brief_heading(heading)}: {folded}", width, rest=GAP)
+            continue
+        lines += wrap(brief_heading(heading), width)
         lines += [
-            line(row["step"], [_cell_text(row["cells"].get(fault)) for fault in faults]) for row in rows
+            line(row["step"], [_cell_text(row["cells"].get(fault)) for fault in faults])
+            for row in rows
+            if not _is_folded(row)
         ]
-    if legend := [meaning for result, meaning in LEGEND.items() if verdict["trials"][result]]:
+        lines += [f"{GAP}and {folded}"] if folded else []
+    results = {cell["result"] for row in shown for cell in row["cells"].values()}
+    if legend := [meaning for result, meaning in LEGEND.items() if result in results]:
         lines += wrap(f"({'; '.join(legend)})", width)
     return lines
 
 
-def _count_of(account: Mapping[str, Any]) -> int:
-    return sum(entry["count"] for entry in account["entries"])
-
-
-def _totals(books: Mapping[str, Any] | None) -> str:
-    if books is None:
-        return ""
-    seen = sum(link["messages"] for link in books["links"])
-    steps = sum(_count_of(account) for account in books["accounts"] if account["reason"] == "step")
-    links = plural(len(books["links"]), "link")
-    return f"Without faults, {plural(seen, 'message')} came on {links}, {steps:,} of them as steps."
-
-
-def _accounts(books: Mapping[str, Any] | None) -> list[dict[str, Any]]:
-    """Return what was not swept: for each reason a heading, and the name and count of each entry."""
-    return [
-        {
-            "heading": f"{account['meaning']} ({plural(_count_of(account), account['unit'][:-1])})",
-            "reason": account["reason"],
-            "is_doubt": account["is_doubt"],
-            "entries": [
-                (f"{entry['asker']} > {entry['asked']}: {entry['label']}".removesuffix(": "), entry["count"])
-                for entry in account["entries"]
-            ],
-        }
-        for account in (books["accounts"] if books else ())
-        if account["reason"] != "step"
+def _not_struck(messages: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+    """Count the kinds of message that have no trial. Those that withhold the pass are named in a remark."""
+    groups = [group for group in messages if group["status"] not in ("struck", "not-struck")]
+    lines = [
+        line
+        for group in groups
+        for line in wrap(f"{group['meaning']}: {plural(len(group['kinds']), 'kind')}", width, GAP)
     ]
-
-
-def _books(books: Mapping[str, Any] | None, width: int) -> list[str]:
-    accounts = _accounts(books)
-    lines = wrap(_totals(books) + (" Not swept:" if accounts else ""), width) if books else []
-    for account in accounts:
-        lines += wrap(account["heading"], width, GAP)
-        if account["reason"] == "repeat":  # the grid has their labels
-            continue
-        shown = account["entries"] if account["is_doubt"] else account["entries"][:MAX_ENTRIES]
-        for name, count in shown:
-            start = f"{count:>8,}{GAP}"
-            lines.append(start + shorten_step(printable(name), width - len(start)))
-        if more := len(account["entries"]) - len(shown):
-            lines.append(f"{'':8}{GAP}and {more:,} more on the page")
-    return lines
+    return ["Not struck (the page lists them):", *lines] if lines else []
 
 
 def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
     lines = wrap(f"{violation['finding']}: {violation['summary']}", width, rest=GAP)
-    lines += wrap(_cause_in_words(violation["cause"]), width, GAP)
+    lines += wrap(brief_heading(_cause_in_words(violation)), width, GAP)
     race = _race_in(violation)
     if race is not None:
-        lines += ["", *indented(render_race(race, width - len(GAP))), ""]
+        race = race.abridged(MAX_RACE_LINES)
+        more = [f"The page has {plural(race.left_out, 'more message')}."] if race.left_out else []
+        rows = render_race(race, width - len(GAP))
+        if len(rows) > MAX_RACE_ROWS:
+            rows = render_race(race, width - len(GAP), is_narrow=True)
+        lines += ["", *indented([*rows, *more]), ""]
     return [*lines, *indented([command_line("repeat", "replay", violation["run"])])]
 
 
-def _cause_in_words(cause: Mapping[str, Any] | None) -> str:
+def _cause_in_words(violation: Mapping[str, Any]) -> str:
+    cause = violation["cause"]
+    if cause is None and not violation["has_faults"]:
+        return "The workload's plain load showed it, without any fault."
     if cause is None:
         return "No trial showed it alone, so its cause is not known."
     fault = f"{cause['fault']} at `{cause['step']}` ({cause['group']})"

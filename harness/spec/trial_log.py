@@ -31,6 +31,8 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     sent: int
     answered: int | None = None
     reply: str = ""
+    shape: str = ""
+    """A short digest of the reply without its values (`runner/trials/labels/shapes.py`)."""
     marks: list[Mark] = []
     touches: list[str] = []
     lease: float = 0.0
@@ -57,6 +59,12 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     def kind(self) -> MessagePoint:
         """Its roles and its label."""
         return MessagePoint(self.asker, self.asked, self.label)
+
+    def counts_for(self, point: MessagePoint) -> bool:
+        """Return whether it has the mark and the shape that a point with its roles and label asks for."""
+        if point.unlike is not None and (self.answered is None or self.shape in point.unlike):
+            return False
+        return point.only in self.selectors
 
 
 class UnreadLink(Struct, frozen=True):

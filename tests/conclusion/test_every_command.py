@@ -35,6 +35,8 @@ from splitbrain.search.real import space as real_space
 from splitbrain.search.real.cases import Case
 from splitbrain.search.real.search import CaseRun, Progress
 from splitbrain.search.real.verdict import verdict_of as verdict_of_real
+from splitbrain.search.sweep.grid import Crash, Experiment, Grid, Result
+from splitbrain.search.sweep.verdict import verdict_of_sweep
 from splitbrain.search.task import Task
 from splitbrain.search.verdict import verdict_of, verdict_of_crashes
 from splitbrain.store.run_journals import Run
@@ -107,6 +109,20 @@ def real_search(defect, _monkeypatch, _folder):
     return verdict_of_real(*real_runs(defect), 0)["valid"] is True
 
 
+def sweep(defect, _monkeypatch, _folder):
+    """Each run is a trial. One in which a read keeps failing afterwards is not judged."""
+    space, progress = real_runs(defect)
+    result = Result.NOT_JUDGED if defect.fields else Result.OK
+    trials = [
+        Experiment(group="f", step=str(n), fault="kill", how=Crash("kill", None), result=result)
+        for n in range(3)
+    ]
+    steps = SimpleNamespace(doubts=[], remarks=[], learned_from=[], faults={}, tiers=())
+    steps.extent = steps.caveats = steps.doubts_on = steps.messages = lambda _: ""
+    swept = SimpleNamespace(grid=Grid(digest="", experiments=trials), steps=steps, is_learning=False)
+    return verdict_of_sweep(space, swept, progress)["valid"] is True
+
+
 def campaign(defect, _monkeypatch, folder):
     bug = f'bug = "{BUG}"\n' if defect.bugs else ""
     (folder / "night.toml").write_text(f'runs = 9\n[[tests]]\nsystem = "kv"\nfaults = "kill"\n{bug}')
@@ -165,7 +181,7 @@ def bisect(defect, monkeypatch, _folder):
     return bisection.find().commit == "2"
 
 
-COMMANDS = (simulated_search, every_crash, real_search, campaign, bug_matrix, mutate, replay, bisect)
+COMMANDS = (simulated_search, every_crash, real_search, sweep, campaign, bug_matrix, mutate, replay, bisect)
 NOT_APPLICABLE = {(bisect, "missed bug")}
 """A bisection looks for the revisions that lack the bug."""
 

@@ -397,8 +397,6 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
 
 def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
     from splitbrain.report.sweep import render_sweep_page
-    from splitbrain.search.sweep.accounts import books_as_json
-    from splitbrain.search.sweep.books import Books, Entry, Reason
 
     select, update = "SELECT n FROM <b>stock</b>", "UPDATE stock SET " + "n = ?, " * 40
     link = {"asker": "app", "asked": "db"}
@@ -420,16 +418,18 @@ def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
         return {"group": "restock", "step": step, "cells": {"hold-request": cell}}
 
     found = {"kind": "TWICE", "finding": "shop-twice", "summary": "Twice.", "run": tmp_path, "cause": None}
+    found["has_faults"] = True
     verdict = {"valid": False, "reason": "", "system": "shop", "workload": "", "runs": 2, "seconds": 9}
     verdict |= {"violations": [found], "remarks": [], "faults": {"hold-request": "waits", "kill": "dies"}}
     verdict["grid"] = [row(select, "ok"), row(update, "broken", "TWICE"), row("COMMIT", "not reached")]
-    unswept = Entry(Reason.UNSWEPT, "app", "db", "DELETE FROM <b>stock</b>")
-    verdict |= {"books": books_as_json(Books([unswept]), []), "learned_from": ["store/shop/first"]}
+    unswept = {**link, "label": "DELETE FROM <b>stock</b>", "reply": "rows", "count": 1}
+    verdict["messages"] = [{"meaning": "Possible writes", "is_doubt": True, "kinds": [unswept]}]
+    verdict |= {"tiers": [], "learned_from": ["store/shop/first"]}
     with browser.new_page(viewport={"width": 420, "height": 400}) as page:
         (tmp_path / "sweep.html").write_text(render_sweep_page(verdict))
         page.goto((tmp_path / "sweep.html").as_uri())
         assert page.get_by_role("rowheader", name=select).count() == 1  # as text
-        playwright.expect(page.get_by_text(unswept.label)).to_be_visible()  # a doubt is unfolded
+        playwright.expect(page.get_by_text(unswept["label"])).to_be_visible()  # a doubt is unfolded
         cells = [text.strip() for text in page.locator(".grid td").all_inner_texts()]
         assert cells == ["ok", "-", "TWICE", "-", "not reached", "-"]
         page.get_by_role("link", name="TWICE").click()

@@ -47,8 +47,13 @@ UNTRIED_SHARE = 0.9
 TRUNCATION_TRIES = 3
 RANDOM_NAMES = 4
 """This many different names of one length in one folder are assumed to be random."""
+SHORTEST_STEM = 3
+"""Unless such names have this many characters in common, the first of them may be fixed ones."""
 
 _WORD = re.compile(r"[^\W_]+")
+_HEXADECIMAL = re.compile(r"[0-9a-f]+")
+_HASHED = re.compile(r"([a-z]*[g-z])?(?=[a-f]*\d+[a-f]|[a-f]{8}|[a-f]{2,}\d{4})[0-9a-f]{6,}")
+"""A hash, perhaps behind a stem, as in `tmpfb93c1d0`."""
 _NUMBERED = re.compile(r"[a-z]*[g-z][a-z]*(?=\d+$)")
 
 
@@ -79,22 +84,48 @@ class Point(NamedTuple):
 
 
 class Patterns:
-    """Turns paths into glob patterns in which numbers and random names are `*`."""
+    """Turns paths into glob patterns in which numbers, hashes and random names are `*`.
+
+    A name such as `ec` may be a word or a hash. Only its neighbours tell, so a pattern can become more
+    general as more paths are seen. `again` brings an earlier pattern up to date.
+    """
 
     def __init__(self) -> None:
         self._names: dict[tuple[str, int], set[str]] = defaultdict(set)
+        self._hashes: dict[tuple[str, int], set[str]] = defaultdict(set)
+        """The first names of hexadecimal digits, by the pattern of their folder and their length."""
+        self._random: dict[tuple[str, str], str] = {}
+        """By folder and name: the pattern of each name that came before its kind was known to be random."""
         self.of = lru_cache(maxsize=4096)(self._of)
         """Returns the pattern of a path."""
 
     def _of(self, path: str) -> str:
         pattern = ""
         for name in path.split("/"):
-            general = without_numbers(name)
+            hashes = self._hashes[pattern, len(name)]
+            if len(hashes) < RANDOM_NAMES and _HEXADECIMAL.fullmatch(name):
+                hashes.add(name)
+                if len(hashes) == RANDOM_NAMES:
+                    self.of.cache_clear()
+            general = "*" if self._is_hash(pattern, name) else without_numbers(name)
             alike = self._names[pattern, len(name)]
-            if len(alike) < RANDOM_NAMES:
+            if len(alike) < RANDOM_NAMES and not _HEXADECIMAL.fullmatch(name):
                 alike.add(general)
             if len(alike) >= RANDOM_NAMES and general not in alike:
                 general = _common_pattern([general, *alike])
+                if len(general.strip("*")) >= SHORTEST_STEM:
+                    self._random |= {(pattern, early): general for early in alike}
+            pattern = posixpath.join(pattern, general)
+        return pattern
+
+    def _is_hash(self, folder: str, name: str) -> bool:
+        return bool(_HEXADECIMAL.fullmatch(name)) and len(self._hashes[folder, len(name)]) >= RANDOM_NAMES
+
+    def again(self, earlier: str) -> str:
+        """Return a pattern that `of` has given, as general as it is now known to be."""
+        pattern = ""
+        for name in earlier.split("/"):
+            general = "*" if self._is_hash(pattern, name) else self._random.get((pattern, name), name)
             pattern = posixpath.join(pattern, general)
         return pattern
 
@@ -109,6 +140,8 @@ def without_numbers(name: str) -> str:
     """Return a file's name as a pattern, with `*` for its numbers."""
 
     def general(word: re.Match[str]) -> str:
+        if hashed := _HASHED.fullmatch(word[0]):
+            return f"{hashed[1] or ''}*"
         if not any(character.isdigit() for character in word[0]):
             return word[0]
         stem = _NUMBERED.match(word[0])
@@ -132,6 +165,7 @@ class Trigger:
     """Whether `wanted` is a rare call that was never tried, and no other point may take its turn."""
     earliest: float = 0.0
     latest: float = 0.0
+    watches_until: float = 0.0
 
     @property
     def kinds(self) -> tuple[str, ...]:
@@ -157,6 +191,8 @@ class CrashPoints:
         self._seen_open: Counter[Point] = Counter()
         """What was seen while its port was open, also if that may still have been recovery."""
         self._seen_recovering: Counter[Point] = Counter()
+        self._seen_watched: Counter[Point] = Counter()
+        self._watch_ends = 0.0
         self._with_unsynced_data: set[Point] = set()
         self._after_truncation: set[Point] = set()
         self._tries: Counter[tuple[Point, tuple[bool, str]]] = Counter()
@@ -192,6 +228,8 @@ class CrashPoints:
         point = Point(call.kind, pattern, self._follows(call, pattern))
         if point in self.seen or len(self.seen) < MAX_POINTS:
             self.seen[point] += 1
+            if now < self._watch_ends:
+                self._seen_watched[point] += 1
             if not self.is_down:
                 self._seen_open[point] += 1
             if self._serving_since is not None and self._serving_since <= now:
@@ -206,15 +244,20 @@ class CrashPoints:
 
     def report(self) -> list[dict[str, Any]]:
         """Return each point with the fields of a `DiskPoint` (`backends/events.py`)."""
+        counters = {
+            "seen": self.seen,
+            "serving": self._seen_serving,
+            "recovering": self._seen_recovering,
+            "watched": self._seen_watched,
+        }
+        merged: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        for point in self.seen:
+            call, _, pattern = point.follows.partition(" ")
+            follows = f"{call} {self._patterns.again(pattern)}" if pattern else call
+            counts = merged[f"{point.kind} {self._patterns.again(point.pattern)}", follows]
+            counts.update({name: counter[point] for name, counter in counters.items()})
         return [
-            {
-                "effect": point.effect,
-                "follows": point.follows,
-                "seen": count,
-                "serving": self._seen_serving[point],
-                "recovering": self._seen_recovering[point],
-            }
-            for point, count in self.seen.items()
+            {"effect": effect, "follows": follows, **counts} for (effect, follows), counts in merged.items()
         ]
 
     def _follows(self, call: Call, pattern: str) -> str:
@@ -237,6 +280,9 @@ class CrashPoints:
         recovery = trigger.where.get("recovery", False)
         if not recovery and self._serving_since is not None:
             self._serving_since = min(self._serving_since, now)
+        if "watch" in trigger.where:
+            self._watch_ends = trigger.watches_until = trigger.latest = now + trigger.where["watch"]
+            return
         counts = self.seen - self._seen_serving if recovery else self._seen_open
         points = [point for point in counts if point.kind in trigger.kinds]
         untried = [point for point in points if self._is_rare(point) and not self._tries[point, trigger.sort]]
@@ -279,12 +325,18 @@ class CrashPoints:
     def fires(self, trigger: Trigger, call: Call, point: Point, now: float) -> bool:
         """Return whether a trigger fires at this call."""
         recovery = trigger.where.get("recovery", False)
-        if call.kind not in trigger.kinds or (recovery and not trigger.restarted):
+        if (
+            call.kind not in trigger.kinds
+            or (recovery and not trigger.restarted)
+            or now < trigger.watches_until
+        ):
             return False
         if trigger.effect != ANY_POINT:
             kind, _, pattern = trigger.effect.partition(" ")
             follows = trigger.where.get("follows", point.follows)
             if kind != call.kind or not fnmatchcase(call.path, pattern or "*"):
+                return False
+            if any(fnmatchcase(call.path, other) for other in trigger.where.get("besides", ())):
                 return False
             trigger.skip -= fnmatchcase(point.follows, follows)
             return trigger.skip < 0

@@ -42,6 +42,7 @@ def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tupl
             hit=hits[key],
             serving=sum(point.serving for point in points),
             recovering=sum(point.recovering for point in points),
+            watched=sum(point.watched for point in points),
         )
         for key, points in sorted(alike.items())
     )

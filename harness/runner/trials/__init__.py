@@ -6,5 +6,5 @@ In reading order:
     traffic.py       records each message, and stops the one at which a fault is due
     connections.py   from bytes to requests and replies, with labels/
     marks.py         the evidence that the operation caused a message; with owners.py
-    idle.py          which messages are polls
+    idle.py          what the cluster says at rest
 """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from copy import deepcopy
-from itertools import count
+from itertools import count, cycle
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.protocols.background_jobs import END
@@ -26,6 +26,8 @@ REST_SECONDS = 2.5
 """How long the cluster at rest is listened to. Most polls and heartbeats are at most two seconds apart."""
 MIN_QUIET_SECONDS = 0.25
 """Work in the background is over after this much silence, or after two of the cluster's polls."""
+STRETCHES = (1.0, 1.35, 1.1, 1.0, 1.2)
+"""Waits of one length would keep in step with a periodic task, whose messages would then seem to be steps."""
 BACKGROUND_SECONDS = 2 * REST_SECONDS
 """How long a worker may take to begin with what an operation has left for it."""
 JOB_SECONDS = 12.0
@@ -41,18 +43,21 @@ class Quiet:
         self._stage, self._traffic, self._log = stage, traffic, log
         self._polling: Polling | None = None
         self._seconds = MIN_QUIET_SECONDS
+        self._stretches = cycle(STRETCHES)
+
+    @property
+    def has_listened(self) -> bool:
+        return self._polling is not None
 
     def listen_at_rest(self, seconds: float) -> None:
-        """Learn, once, what the cluster says when nobody asks it anything, and how often."""
-        if self._polling is not None:
-            return
+        """Learn what the cluster says when nobody asks it anything, and how often."""
         stage = self._stage
         stage.pause(2 * MIN_QUIET_SECONDS)
         self._traffic.end()  # so that a busy poller has room in the record again
         began = stage.now()
         stage.pause(seconds)
         heard = [message for message in self._log.between if (message.answered or -1) >= began]
-        self._log.idle = deepcopy([*heard, *self._traffic.unanswered()])
+        self._log.idle += deepcopy([*heard, *self._traffic.unanswered()])
         self._polling = Polling(self._log.idle)
         # A blocking pop is answered as soon as there is work. Only polls that come back empty delay it.
         if polls := Counter((message.node, message.kind) for message in heard):
@@ -63,13 +68,14 @@ class Quiet:
         """Wait until a growing list has got only polls for a while, and has no open request sent `since`."""
         polling, stage, began = self._polling, self._stage, self._stage.now()
         assert polling is not None
+        seconds = self._seconds * (next(self._stretches) if self._seconds > MIN_QUIET_SECONDS else 1)
 
         def is_quiet() -> bool:
-            caused = [message for _, message in polling.steps(messages) if message.sent >= since]
+            caused = [one for one in messages if one.sent >= since and not polling.is_usual(one)]
             if any(message.answered is None and not _may_stay_open(message) for message in caused):
                 return False
             times = [message.answered or message.sent for message in caused]
-            return stage.now() - max([began, *times]) > self._seconds * SECOND
+            return stage.now() - max([began, *times]) > seconds * SECOND
 
         stage.wait(is_quiet, BACKGROUND_SECONDS)
 

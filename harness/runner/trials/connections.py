@@ -1,8 +1,4 @@
-"""Reads the tapped connections of a cluster, and counts all that is said on them.
-
-The counts are taken here, before a message is given to a trial or set aside, so that a sweep's own totals can
-be checked against them.
-"""
+"""Reads the tapped connections of a cluster, and counts all that is said on them."""
 
 from __future__ import annotations
 
@@ -30,6 +26,9 @@ class OpenRequest:
     recorded_in: list[Message] | None = None
     fault: MessageFault | None = None
     """The fault that waits for its reply."""
+    has_whole_reply: bool = False
+    is_counted: bool = False
+    """Whether its reply was an occurrence of the armed point. A reply may be reported several times."""
 
 
 @dataclass(eq=False)
@@ -45,6 +44,7 @@ class Connection:
     """When the client last sent anything."""
     open: deque[OpenRequest | None] = field(default_factory=deque)
     """None stands for a request that only sets the connection up."""
+    _answered_last: OpenRequest | None = None
     _reader: ConnectionReader = field(default_factory=ConnectionReader)
 
     @property
@@ -69,9 +69,14 @@ class Connection:
         return request
 
     def replies(self, data: bytes) -> list[tuple[OpenRequest, Reply]]:
-        """Take the server's data. Return the requests that it answers, each with its reply."""
+        """Take the server's data. Return each request that it answers, also in part, with the reply."""
         pushed_before = self._reader.pushed
         answered = [(self.open.popleft(), reply) for reply in self._reader.replies(data)]
+        earlier, late_reply = self._answered_last, self._reader.late_reply
+        if answered:
+            self._answered_last = answered[-1][0]
+        if late_reply is not None:
+            answered.insert(0, (earlier, late_reply))
         self.link.pushed += self._reader.pushed - pushed_before
         self._count_if_unread(len(data))
         return [(request, reply) for request, reply in answered if request is not None]

@@ -22,12 +22,13 @@ doubt. The run ends as every run does, with the workload's final operations and 
 from __future__ import annotations
 
 import json
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ...faults.trials import HOLDS, RIVAL_SECONDS, STALL, Call, Trial
+from ...faults.trials import HOLDS, REPLY_HAS_DATA, REPLY_NAMES_KEY, RIVAL_SECONDS, STALL, Call, Trial
 from ...generators import lift
 from ...spec.trial_log import Message, TrialLog, TrialRecord, write_trials
 from .background import BACKGROUND_SECONDS, JOB_SECONDS, MIN_QUIET_SECONDS, REST_SECONDS, Jobs, Quiet
@@ -50,6 +51,8 @@ if TYPE_CHECKING:
     from ..prepare import Prepared
 
 ANSWERED = ("ok", "fail")
+OF_REPLY = (REPLY_HAS_DATA, REPLY_NAMES_KEY)
+"""A request that was stopped can't have these marks yet."""
 RETRY_SECONDS = 0.05
 MAX_RESULT_CHARACTERS = 200
 
@@ -93,6 +96,8 @@ class TrialDriver:
             if record.unjudged or record.is_unfinished:
                 break
             if trial.faults and needs_checks and not checks.check(record, _own_key(trial, self._trials)):
+                break
+            if record.broken and trial.stops_if_broken:
                 break
         if record.is_unfinished:  # its record goes on, since the drain may show how its job is recovered
             self._traffic.hand_over_to_drain()
@@ -144,6 +149,7 @@ class _Trials:
         """Take the steps of a trial, and return its record."""
         self._prepare(number, trial)
         record, operation = self._begin(trial)
+        operation = self._repeat_until_struck(trial, record, operation)
         held = self._await_first_fault(trial, record, operation)
         if held is not None:
             self._race(trial, record, operation, held)
@@ -162,7 +168,7 @@ class _Trials:
     def _prepare(self, number: int, trial: Trial) -> None:
         self._own_thread, self._rival_thread = trial.threads(self._node_count)
         self._traffic.end()
-        if trial.listens:
+        if trial.rest or (trial.listens and not self._quiet.has_listened):
             self._quiet.listen_at_rest(trial.rest or REST_SECONDS)
         self._traffic.prepare(number, trial)
         for call in trial.before:
@@ -179,12 +185,22 @@ class _Trials:
         self._traffic.begin(record, trial.faults)
         return record, self._stage.begin(trial.operation, self._own_thread)
 
+    def _repeat_until_struck(self, trial: Trial, record: TrialRecord, operation: Ordered) -> Ordered:
+        """Call the operation again while it ends without its fault. Return its last call."""
+        for _ in range(trial.repeats if trial.faults else 0):
+            self._stage.watch(partial(_has_struck_or_ended, record, operation), self._stage.operation_seconds)
+            if record.struck or not operation.done:
+                break
+            self._traffic.count_anew()
+            operation = self._stage.begin(trial.operation, self._own_thread)
+        return operation
+
     def _await_first_fault(self, trial: Trial, record: TrialRecord, operation: Ordered) -> Stopped | None:
         """Wait until the first fault has struck or can't any more. Return the message, if it is held."""
         if not trial.faults:
             return None
         stage = self._stage
-        stage.watch(lambda: record.struck or operation.done, stage.operation_seconds)
+        stage.watch(partial(_has_struck_or_ended, record, operation), stage.operation_seconds)
         stage.watch(lambda: record.struck, BACKGROUND_SECONDS)  # the step may be a worker's
         stopped = self._traffic.stopped
         if stopped is None:
@@ -200,7 +216,12 @@ class _Trials:
         elapsed = (self._stage.now() - record.began) / SECOND
         if not self._stage.watch(lambda: operation.done, max(trial.overdue_after - elapsed, 0)):
             return False
-        return any(other.kind == stopped.kind and other.sent > stopped.sent for other in record.messages)
+        return any(
+            (other.kind, other.node) == (stopped.kind, stopped.node)
+            and {*other.marks} <= {*stopped.marks, *OF_REPLY}
+            for other in record.messages
+            if other.sent > stopped.sent
+        )
 
     # Step 3
 
@@ -213,8 +234,7 @@ class _Trials:
             return
         stage.pause(trial.delay)
         traffic.turn_to("rival")
-        rival = stage.begin(trial.rival, self._rival_thread)
-        stage.wait(lambda: rival.done, trial.overdue_after)
+        rival = self._start_rival(trial.rival, trial, record, held.message)
         if operation.outcome == "info" and held.fault.fault != STALL:
             record.unjudged = (
                 f"{trial.operation.f} gave up on the held message before its rival could end; "
@@ -233,6 +253,17 @@ class _Trials:
         record.rival_outcome = stage.finish(rival)
         if record.rival_outcome == "info" and all(message.side != "rival" for message in record.messages):
             record.unjudged = f"the rival {trial.rival.f} never reached the system"
+
+    def _start_rival(self, call: Call, trial: Trial, record: TrialRecord, held: Message) -> Ordered:
+        """Run the rival until it ends or is overdue, and again as the trial allows. Return its last call."""
+        repeats = trial.repeats if call.f == trial.operation.f else 0
+        while True:
+            rival = self._stage.begin(call, self._rival_thread)
+            self._stage.wait(partial(getattr, rival, "done"), trial.overdue_after)
+            has_met = any(one.side == "rival" and one.kind == held.kind for one in record.messages)
+            if has_met or not rival.done or not repeats:
+                return rival
+            repeats -= 1
 
     # Step 4
 
@@ -299,6 +330,10 @@ class _Trials:
         if record.struck > 1:
             self._await_recovery(trial, record, is_last=is_last)
             self._read(trial, record, self._rival_thread)
+
+
+def _has_struck_or_ended(record: TrialRecord, operation: Ordered) -> bool:
+    return bool(record.struck or operation.done)
 
 
 def _own_key(trial: Trial, trials: Sequence[Trial]) -> Any:

@@ -10,8 +10,8 @@ message point may therefore count only the messages with a mark. From the surest
     request-is-new      no request with this label had these values before the trial
     follows-operation   its node has taken part in the trial
 
-The last three are guesses, and are only made of requests that may write. A request that seems to belong to
-another trial has `names-other-key`.
+The last three are guesses: they aim a fault, and prove nothing. They are only made of requests that may
+write. A request that seems to belong to another trial has `names-other-key`.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ class Marker:
             return
         if owner is not None and not message.names_key:
             message.marks.append(REPLY_NAMES_KEY)
-        if reply.has_data:
+        if reply.has_data and REPLY_HAS_DATA not in message.marks:
             message.marks.append(REPLY_HAS_DATA)
         if message.names_key:
             self._given.update(_SMALL_NUMBER.findall(reply.values))

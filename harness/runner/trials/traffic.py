@@ -28,6 +28,7 @@ from ...backends.base import CLIENTS
 from ...faults.trials import NAMES_OTHER_KEY, MessageFault, MessagePoint, Trial
 from ...spec.trial_log import Link, Message, Side, TrialLog, TrialRecord
 from .connections import Connection, OpenRequest
+from .labels.shapes import digest_of_reply
 from .marks import Marker
 from .owners import NOBODY, Owners
 
@@ -120,6 +121,10 @@ class Traffic:
         self._side, self._sides_of = "operation", {}
         self._repeats.clear()
         self._marker.work_for(self._number)
+
+    def count_anew(self) -> None:
+        """Count the occurrences of the next fault's point from here, since the operation is called again."""
+        self._occurrences = 0
 
     def turn_to(self, side: Side) -> None:
         """Say whose messages come from now on."""
@@ -217,7 +222,7 @@ class Traffic:
         self._marker.mark_request(message, request, opened.owner, connection.server, previous)
         connection.link.unrecorded += 1
         self._file(opened, connection)
-        opened.fault = self._fault_at(message, by_reply=False)
+        opened.fault = self._fault_at(opened, by_reply=False)
         if opened.fault is not None and not opened.fault.strikes_reply:
             return opened
         return None
@@ -227,7 +232,12 @@ class Traffic:
         due = None
         for opened, reply in connection.replies(data):
             message = opened.message
-            message.answered, message.reply = self._now(), reply.summary
+            if not opened.has_whole_reply:
+                message.answered, message.reply = self._now(), reply.summary
+                message.shape = digest_of_reply(
+                    reply.summary, reply.values if reply.body is None else reply.body
+                )
+                opened.has_whole_reply = reply.is_whole
             message.may_write &= not reply.changed_nothing
             named = self._owners.owner_of(reply.values, opened.owner)
             if opened.owner is None:
@@ -235,7 +245,7 @@ class Traffic:
             if opened.owner == self._number or not message.names_key:  # or else it stays in its own trial
                 self._marker.mark_reply(message, reply, opened.owner)
                 self._file(opened, connection)
-            fault = opened.fault or self._fault_at(message, by_reply=True)
+            fault = opened.fault or self._fault_at(opened, by_reply=True)
             if due is None and self._armed and fault is self._armed[0]:
                 due = opened
         return due
@@ -273,18 +283,22 @@ class Traffic:
                 return next(iter(sides))
         return self._side
 
-    def _fault_at(self, message: Message, *, by_reply: bool) -> MessageFault | None:
+    def _fault_at(self, opened: OpenRequest, *, by_reply: bool) -> MessageFault | None:
         """Count a message, and return the next fault if this is its point."""
-        if not self._armed or self._stopped is not None:
+        if not self._armed or self._stopped is not None or opened.is_counted or opened.message.fault:
             return None
-        point = self._armed[0].at
-        if point.is_known_by_reply != by_reply or point.only not in message.selectors:
+        point, message = self._armed[0].at, opened.message
+        if point.is_known_by_reply != by_reply or not message.counts_for(point):
+            return None
+        has_usual_head = any(shape.startswith(f"{message.reply}:") for shape in point.unlike or ())
+        if has_usual_head and not opened.has_whole_reply:  # only its body will tell
             return None
         # In the plans of 0.5.0, labels have no digits.
         labels = (message.label, re.sub(r"\d+", "?", message.label))
         if (point.asker, point.asked) != (message.asker, message.asked) or point.label not in labels:
             return None
         self._occurrences += 1
+        opened.is_counted = by_reply
         return self._armed[0] if self._occurrences == point.occurrence else None
 
     def _stop(self, due: OpenRequest, answer: Callable[..., None]) -> None:

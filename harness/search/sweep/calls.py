@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 SAMPLED = 5_000
 """Operations of the dry run. Each value is used once in a run, so a rare operation needs a few hundred."""
 SAMPLED_FINALS = 200
-SEQUENCE_LENGTH, SEQUENCE_CALLS = 12, 96
+SEQUENCE_LENGTH, SEQUENCE_CALLS = 24, 96
 """How many of the workload's calls are replayed on one key, and in all."""
 FIRST_KEY = 700_001
 """Fresh keys have numbers that no run reaches, and by which messages can be followed (`trials/owners.py`)."""
@@ -204,6 +204,8 @@ class Calls:
             listens=script.listens,
             rest=script.rest,
             nodes=script.nodes,
+            # Checkers rely on each value being sent once.
+            repeats=script.repeats if operation.value is None or operation.f in self._repeats_values else 0,
         )
 
     def _with_key(self, sample: Call, key: Any, number: int) -> Call:

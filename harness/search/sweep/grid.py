@@ -7,12 +7,15 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec import Struct, json
 
+from ... import __version__
 from ...errors import UsageError
 from ...faults.plan import Trigger
 from ...faults.trials import FIRST_TWO_NODES, MessageFault, NodePair
+from ...store.directory import is_run
 from ...support.typed_json import from_json, load_json, replace_file
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
 RIVAL_PLACES = {
@@ -31,6 +34,17 @@ class Result(StrEnum):
     NOT_REACHED = "not reached"
     NOT_TRIED = "not tried"
     OK = "ok"
+
+
+class Expected(Struct, frozen=True):
+    """What the message of a step was like without faults: the kinds of its reply, the commonest first."""
+
+    replies: tuple[str, ...] = ("",)
+    may_write: bool = False
+    names_key: bool = False
+    """Whether its request always had the key."""
+    is_awaited: bool = False
+    """Whether it always came and was answered while the operation ran."""
 
 
 class Script(Struct, frozen=True, tag="messages"):
@@ -55,6 +69,15 @@ class Script(Struct, frozen=True, tag="messages"):
     has_two_keys: bool = False
     """Whether the rival has a key of its own, which gets the same calls before and afterwards."""
     nodes: NodePair = FIRST_TWO_NODES
+    repeats: int = 0
+    expected: Expected = Expected()
+    """What its last fault has to strike."""
+
+    @property
+    def calls_on_a_key(self) -> int:
+        """How many calls it makes on one key, if none is repeated."""
+        has_rival = self.rival is not None and not self.has_two_keys
+        return len(self.before) + 1 + has_rival + 2 * len(self.reads) + len(self.then)
 
     @property
     def named_rival(self) -> str | None:
@@ -71,6 +94,8 @@ class Crash(Struct, frozen=True, tag="disk"):
     fault: str
     when: Trigger | None
     task: str | None = None
+    period: float = 0.0
+    """The seconds between two calls at that point on one node."""
 
 
 class Found(Struct, frozen=True):
@@ -83,6 +108,7 @@ class Found(Struct, frozen=True):
     found_after: float
     is_certain: bool = True
     """False if the run repeated the workload's final operations, which a workload need not allow."""
+    has_faults: bool = True
 
 
 class Experiment(Struct, kw_only=True, eq=False):
@@ -93,16 +119,19 @@ class Experiment(Struct, kw_only=True, eq=False):
     fault: str
     rival: str | None = None
     how: Script | Crash
+    tier: int = 1
     is_promising: bool = False
-    """Whether it is of a kind that shows most bugs. Those are tried first."""
+    """Whether it is of a kind that shows most bugs. Those are tried first within their tier."""
     result: Result = Result.NOT_TRIED
     found: list[Found] = []
     why: str = ""
     """Why it was not judged."""
     run: str | None = None
     attempts: int = 0
-    strays: int = 0
-    """How often its fault struck the message of a periodic task."""
+    misses: int = 0
+    """How often its fault did not strike its step."""
+    struck_reply: str | None = None
+    """The kind of reply for which it was credited."""
     was_turned_away: bool = False
     """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
     rival_failed: bool = False
@@ -123,11 +152,17 @@ class Grid(Struct, kw_only=True):
     experiments: list[Experiment] = []
     in_shared_runs: list[Found] = []
     """Violations of runs with several experiments. One that no single experiment shows is still reported."""
+    baselines: list[str] = []
+    """The names of the runs from which the steps were learned. A resumed sweep reads them again."""
+    splitbrain: str = ""
+    """The version that planned those runs."""
+    has_run_load: bool = False
 
-    @property
-    def has_confirmed_finding(self) -> bool:
-        """Whether an experiment broke a property alone. No later run changes the verdict then."""
-        return any(experiment.found and experiment.was_alone for experiment in self.experiments)
+    def confirmed(self) -> Iterator[tuple[Found, Experiment | None]]:
+        """Yield what the plain load has shown, and what each experiment has shown alone."""
+        yield from ((found, None) for found in self.in_shared_runs if not found.has_faults)
+        for experiment in self.experiments:
+            yield from ((found, experiment) for found in experiment.found if experiment.was_alone)
 
     def save(self, path: Path) -> None:
         replace_file(path, json.encode(self), "The sweep")
@@ -144,7 +179,12 @@ def resumed(path: Path, digest: str) -> Grid:
     grid = from_json(Grid, load_json(path, "The sweep"), f"The sweep {path}")
     if grid.digest != digest:
         raise UsageError(f"The sweep in {path} had other options or other code; leave out --resume.")
+    has_baselines = bool(grid.baselines) and all(is_run(path.parent / name) for name in grid.baselines)
+    if grid.splitbrain != __version__ or not has_baselines:
+        # The steps have to be learned anew and may differ, so only the findings carry over.
+        grid.baselines, grid.splitbrain = [], __version__
+        grid.experiments = [experiment for experiment in grid.experiments if experiment.found]
     for experiment in grid.experiments:
         if experiment.result not in (Result.OK, Result.BROKEN):
-            experiment.result, experiment.attempts, experiment.strays = Result.NOT_TRIED, 0, 0
+            experiment.result, experiment.attempts, experiment.misses = Result.NOT_TRIED, 0, 0
     return grid

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from enum import Enum, auto
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
@@ -14,46 +13,36 @@ from splitbrain.systems.contract import SECOND
 from ...backends.base import CLIENTS
 from ...faults import trials
 from ...faults.plan import Plan
-from ...faults.trials import MESSAGE_FAULTS, Mark, MessagePoint, Trial
+from ...faults.trials import MESSAGE_FAULTS
 from ...judging.trials import TRIALS_RAN
-from ...runner.trials.idle import Polling
-from ...spec.trial_log import TrialLog, TrialRecord, read_trials
+from ...spec.trial_log import TrialLog, read_trials
 from ...verdict import Cause
-from .accounts import ADVICE_ON_TIMERS, books_as_json, doubts_of, sentence_on_rivals_write, sentence_on_unread
-from .background_writes import background_writes_add_up
-from .beats import Timers
-from .books import Books, Entry, Reason, books_of, unknown_writes_of_rivals
+from .baseline import BaselineCall, Planned, Purpose, calls_in, on_fresh_keys, plan_repeats, plan_survey
 from .calls import calls_of
+from .credit import LATE_RIVAL_SECONDS, Races, caveats_on, credited_reply, doubts_on_rivals, needs_second_try
 from .declared import read_declared
-from .lessons import Exercise, exercises
-from .message_faults import MessageFaults, script_of
-from .occasional import OccasionalSteps, remark_on_occasional_steps
+from .grid import Result
+from .inventory import OF_OPERATIONS, Entry, Inventory, Status
+from .message_faults import TIERS, MessageFaults, script_of, second_node_of
 from .pace import Pace
-from .races import LATE_RIVAL_SECONDS, Races, doubts_on_rivals, remarks_on_rivals
-from .scenarios import Lessons, Scenario
-from .steps import Observed, Steps
+from .rest import Rest, surely_at_rest
+from .scenarios import Scenario, scenarios_of
+from .steps import Observed, Steps, counted
+from .survey import Survey
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from ...faults.trials import MessagePoint, Trial
     from ...runner.prepare import Prepared
     from ...store.directory import RunDirectory
     from .grid import Experiment, Script
 
 LOAD_SECONDS = 3.0
-BATCH_SECONDS = 120.0
-"""How long the calls of one run's trials may take. Beside that, the start of a cluster costs little."""
-UNEXPLAINED = (Reason.UNSWEPT, Reason.AMBIGUOUS, Reason.UNRELATED)
-
-
-class Lesson(Enum):
-    """The runs without faults that come before any experiment."""
-
-    STEPS = auto()
-    CONTROLS = auto()
-    """Each trial without its fault. Only if they pass can a fault be the cause of anything."""
-    LOAD = auto()
-    """If not, the workload's own load tells a broken system from operations that can't stand alone."""
+MAX_JOB_RATE = 8.0
+"""Jobs a second under the plain load. Each has to end, and a worker may poll for one at a time."""
+BATCH_SECONDS = 45.0
+"""How long one run's trials may take. A run that --time cuts short is lost, and a cluster takes seconds."""
 
 
 class MessageSteps(Steps):
@@ -65,224 +54,186 @@ class MessageSteps(Steps):
 
     per_run = 60
     own_gate = TRIALS_RAN
+    tiers = tuple(TIERS.values())
 
     def __init__(self, usual: Prepared, faults: Sequence[str] | None, lease: float | None) -> None:
         self._faults = MessageFaults(usual, faults, lease)
         super().__init__({name: MESSAGE_FAULTS[name] for name in self._faults.names})
         system, workload = usual.resolved.system, usual.resolved.workload
-        self._has_jobs = bool(workload.awaited_notes)
+        self._has_jobs, self._rate = bool(workload.awaited_notes), usual.spec.rate
         self._calls = calls_of(usual)
-        self._recovery = 0.0
-        if self._calls.finals:  # they may expect that the system has caught up
-            self._recovery = system.recovery
+        self._recovery = system.recovery if self._calls.finals else 0.0  # they may expect it to catch up
         self._declared = read_declared(system, self._calls.names, workload.other_functions)
-        self._lesson: Lesson | None = None
-        if self._calls.names:
-            self._lesson = Lesson.STEPS
-        self._learned: list[Experiment] = []
-        self._owed: dict[str, set[MessagePoint]] = {}
-        """The steps for whose sake fresh keys were given up."""
-        self._polling, self._timers, self._pace, self._races = Polling(()), Timers(), Pace(), Races()
-        self._occasional = OccasionalSteps(self._calls)
+        self._is_thorough = self._has_seen_violation = False
+        self._pace, self._races, self._inventory, self._rest = Pace(), Races(), Inventory(), Rest((), ())
         self._usual: set[MessagePoint] = set()
-        self._usual_marks: dict[tuple[str, MessagePoint], set[Mark]] = {}
-        self._recovery_kinds: set[MessagePoint] = set()
-        """The requests that get a second fault."""
-        self._doubts_on_steps: list[str] = []
-        """They count once the controls have passed. Otherwise the steps are learned anew."""
-        self._is_thorough = False
-        self._books, self._log = Books(), TrialLog()
+        """The requests that need no fault to come."""
+        self._planned: list[Planned] = []
+        """The trials of the next baseline run, if one is needed."""
+        if self._calls.names:
+            self._begin_baseline()
         if missing := self._calls.missing:
             self.doubts.append(f"{listed(missing)} can't run alone again and again, and was not swept.")
 
+    def load(self) -> tuple[Plan, float]:
+        rate = min(self._rate, MAX_JOB_RATE) if self._has_jobs else self._rate
+        return Plan(seed=0, duration=LOAD_SECONDS, recovery=self._recovery), rate
+
     # Learning
 
-    @property
-    def teaches_steps(self) -> bool:
-        return self._lesson is Lesson.STEPS
+    def _begin_baseline(self) -> None:
+        """Plan a survey. Jobs need none, since each of them is a key of its own."""
+        self._survey = Survey(self._calls, self._declared)
+        self._surveyed: tuple[list[Planned], TrialLog] | None = None
+        if self._has_jobs:
+            self._plan_repeats()
+        else:
+            self._planned = plan_survey(self._calls, self._declared, is_thorough=self._is_thorough)
 
-    def _exercises(self) -> list[Exercise]:
-        return exercises(self._calls, self._declared, is_thorough=self._is_thorough)
+    def _plan_repeats(self) -> None:
+        ways = [way.script for way in self._survey.ways()]
+        controls = [control for way in ways for control in self._controls(self._survey.with_aftermath(way))]
+        log = self._surveyed[1] if self._surveyed else None
+        self._planned = plan_repeats(on_fresh_keys(self._calls, self._declared), ways, controls, log)
 
-    def next_lesson(self) -> Plan | None:
-        match self._lesson:
-            case Lesson.STEPS:
-                return self._plan(self._calls.trials([script for _, script in self._exercises()]))
-            case Lesson.CONTROLS:
-                return self._plan(map(self._pace.timed, self._calls.trials(self._controls())))
-            case Lesson.LOAD:
-                return Plan(seed=0, duration=LOAD_SECONDS, recovery=self._recovery)
-        return None
+    def _controls(self, script: Script) -> Iterator[Script]:
+        """Yield the trials of a scenario without their faults. One with nothing after it has run already."""
+        rivals = self._survey.rivals_of(script.operation)
+        if not rivals and (script.reads or script.then):
+            yield script
+        yield from (replace(script, rival=rival) for rival in rivals)
+        apart = self._survey.rivals_on_other_keys(script.operation)
+        yield from (replace(script, rival=rival, has_two_keys=True) for rival in apart)
+
+    def next_baseline(self) -> Plan | None:
+        if not self._planned:
+            return None
+        planned = self._calls.trials([script for _, script in self._planned])
+        settles = self._survey.has_background
+        return self._plan(
+            replace(one, settles=settles and one.listens and bool(one.before)) for one in planned
+        )
 
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
-        lesson, self._lesson = self._lesson, None
-        if lesson is Lesson.LOAD:
-            return []
-        log, problem = read_trials(run), ""
-        if verdict["violations"]:
-            problem = f"one operation at a time broke a property: {verdict['reason']}"
-        elif Cause.HARNESS_ERROR in verdict.get("causes", ()):  # every trial would be undecided as well
-            problem = f"a run had an error: {verdict['reason']}"
-        elif lesson is Lesson.STEPS:
-            problem = self._problem_in(log, verdict)
-        if problem:
-            self._step_back(problem, was_invalid=bool(verdict["violations"]))
-            return []
-        is_enough = self._learn_steps(log, run) if lesson is Lesson.STEPS else self._check_rivals(log)
-        if not is_enough:
-            self._is_thorough, self._lesson = True, Lesson.STEPS
-            return []
-        if lesson is Lesson.STEPS and self._controls():
-            self._lesson = Lesson.CONTROLS
-            return []
-        self.doubts += self._doubts_on_steps
-        return self._learned
+        log, planned, self._planned = read_trials(run), self._planned, []
+        self.learned_from.append(str(run.path))
+        if problem := _problem_in(log, planned, verdict):
+            self._step_back(problem)
+        elif self._has_jobs or self._surveyed:
+            return self._learn_steps([*filter(None, [self._surveyed]), (planned, log)])
+        else:
+            self._learn_states(planned, log)
+        return []
 
-    def _check_rivals(self, controls: TrialLog) -> bool:
-        """Doubt each write that only a rival sent. Return False if a thorough look may explain it."""
-        scripts = zip(self._controls(), controls.trials, strict=False)
-        # `sweeps` may name a rival that is no operation of the workload, and so has no steps.
-        records = (record for script, record in scripts if script.rival in self._calls.names)
-        unknown = unknown_writes_of_rivals(records, self._books)
-        self._doubts_on_steps += map(sentence_on_rivals_write, unknown)
-        for record in controls.trials:
-            self._book_news(record, ())
-        return self._is_thorough or not unknown
+    def _learn_states(self, planned: list[Planned], log: TrialLog) -> None:
+        made = calls_in(planned, log, Rest([log], log.idle))
+        self._survey = Survey(self._calls, self._declared, made, is_thorough=self._is_thorough)
+        if needed := self._survey.needs_own_keys():
+            self._step_back(f"{needed[0]} never sent `{needed[1]}`.")
+        else:
+            self._surveyed = planned, log
+            self._plan_repeats()
 
-    def _controls(self) -> list[Script]:
-        """Return the trials without their faults.
-
-        An operation that nothing follows has been run already. A race on one node has the usual calls.
-        """
-        scripts = (
-            replace(script, faults=())
-            for script in map(script_of, self._learned)
-            if script.nodes[0] != script.nodes[1]
-        )
-        return list(
-            dict.fromkeys(script for script in scripts if script.rival or script.reads or script.then)
-        )
-
-    def _step_back(self, problem: str, *, was_invalid: bool) -> None:
+    def _step_back(self, problem: str) -> None:
         """Begin again on the workload's own keys, since a system need not know others; or else give up."""
-        self.remarks.clear()
-        self._faults.remarks.clear()
-        self._books, self._log = Books(), TrialLog()
         if self._calls.has_fresh_keys and not self._has_jobs:
-            self._calls.has_fresh_keys, self._lesson = False, Lesson.STEPS
+            self._calls.has_fresh_keys = False
             self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
-            return
-        self.doubts.append(f"Nothing was swept: without any fault, {problem}")
-        if was_invalid:
-            self._lesson = Lesson.LOAD
+            self._begin_baseline()
+        else:
+            self.doubts.append(f"Nothing was swept: without any fault, {problem}")
 
-    def _learn_steps(self, log: TrialLog, run: RunDirectory) -> bool:
-        """Make the experiments and the books. Return False if a thorough look may explain more."""
-        lessons = Lessons(self._calls, self._declared, self._exercises(), log)
-        scenarios = {name: list(lessons.scenarios(name)) for name in self._calls.names}
-        every = [scenario for own in scenarios.values() for scenario in own]
-        in_order = sorted(every, key=lambda scenario: scenario.only_reads)  # the sweep may be stopped early
-        self._learned = [experiment for one in in_order for experiment in self._faults.at_steps(one)]
-        tried = {(script.operation, script.faults[0].at) for script in map(script_of, self._learned)}
-        books = books_of(log, lessons, every, tried)
-        self._timers, self._pace = lessons.timers, Pace(lessons.runs, has_jobs=self._has_jobs)
-        is_unexplained = any(entry.reason in UNEXPLAINED for entry in books)
-        if not self._has_jobs:  # each of those is waited for
-            on_fresh_keys = (own[0] for own in scenarios.values())
-            is_unexplained |= not background_writes_add_up(log, lessons, on_fresh_keys)
-        if (is_unexplained or self._pace.has_to_settle) and not self._is_thorough:
-            return False
-        firsts = [first for name in self._calls.names for first in lessons.first_calls(name)]
-        at_first_calls = [experiment for first in firsts for experiment in self._faults.at_steps(first)]
-        self._occasional = OccasionalSteps(self._calls, at_first_calls, lessons.runs)
-        self._races = Races(lessons.runs, [*every, *firsts])
-        self._books, self._log, self._polling = books, log, lessons.polling
-        self._usual, self._usual_marks = lessons.usual_points(), lessons.usual_marks()
-        self.learned_from = [str(run.path)]
+    def _learn_steps(self, runs: Sequence[tuple[list[Planned], TrialLog]]) -> list[Experiment]:
+        """Return the experiments, or plan a thorough survey if that may explain more."""
+        logs = [log for _, log in runs]
+        # The first calls of a quick survey don't wait for their work, which may then be heard at rest.
+        heard = logs if self._is_thorough else logs[-1:]
+        rest = Rest(logs, logs[-1].idle if self._has_jobs else surely_at_rest(logs, heard))
+        made = [call for planned, log in runs for call in calls_in(planned, log, rest)]
+        scenarios = scenarios_of(self._survey.ways(), made)
+        inventory = Inventory(logs, made, scenarios, self._calls.names)
+        if inventory.has_stray_writes and not (self._is_thorough or self._has_jobs):
+            self._is_thorough = True
+            self._begin_baseline()
+            return []
+        self._rest, self._inventory, self._races = rest, inventory, Races(made, scenarios)
+        self._pace = Pace(made, scenarios, has_jobs=self._has_jobs)
+        self._usual = _requests_of(call for call in made if call.purpose is not Purpose.FIRST)
+        self.learned_from = self.learned_from[-len(runs) :]
+        self.doubts += [*inventory.doubts(), *self._doubts_on(scenarios)]
+        experiments = [
+            experiment
+            for scenario in scenarios
+            for experiment in self._faults.at_steps(
+                scenario,
+                self._survey,
+                second_node_of(scenario, scenarios) if self._calls.has_several_nodes else None,
+            )
+        ]
         self.remarks += self._faults.remarks
-        self._doubts_on_steps = [*doubts_of(books), *self._doubts_on(lessons, scenarios)]
         if shared := [name for name in self._calls.names if not self._calls.starts_afresh(name)]:
             self.remarks.append(
                 f"{listed(shared)} got no fresh keys, so trials may meet the data of earlier ones."
             )
-        return True
+        return experiments
 
-    def _doubts_on(self, lessons: Lessons, scenarios: Mapping[str, Sequence[Scenario]]) -> Iterator[str]:
+    def _doubts_on(self, scenarios: Sequence[Scenario]) -> Iterator[str]:
         """Yield a sentence for each operation that was not seen to do its work."""
-        steps = {name: {step for one in own for step in one.steps} for name, own in scenarios.items()}
-        for name, own in steps.items():
-            if not own:
+        for name in self._calls.names:
+            if not any(scenario.steps for scenario in scenarios if scenario.way.operation == name):
                 yield f"No message of {name} was seen."
-            elif gone := self._owed.get(name, set()) - own:
-                yield (
-                    f"{name} used up the workload's keys, so `{min(gone, key=str)}` was not swept. Add an "
-                    "operation that sets a fresh key up."
-                )
-            elif refusal := lessons.refusal_of(name):
+            elif refusal := self._survey.refusal_of(name):
                 yield (
                     f"{name} {refusal}, so perhaps only its refusal was swept. In the adapter's `sweeps`, "
                     "name the operations that have to run before it."
                 )
-        if all(len(own) == 1 and next(iter(own)).asker == CLIENTS for own in steps.values()):
+        if all([step.point.asker for step in scenario.steps] == [CLIENTS] for scenario in scenarios):
             yield "Each operation was a single request, so there was no step inside it to try."
-
-    def _problem_in(self, log: TrialLog, verdict: Mapping[str, Any]) -> str:
-        """Say why nothing can be learned from a run without faults, or return ""."""
-        if len(log.trials) < len(self._exercises()):
-            if log.trials and log.trials[-1].unjudged:
-                return f"{log.trials[-1].unjudged}."
-            return f"the run ended early: {verdict['reason']}"
-        lessons = Lessons(self._calls, self._declared, self._exercises(), log)
-        for name, steps in lessons.need_own_keys().items():
-            self._owed[name] = steps
-            return f"{name} never sent `{min(steps, key=str)}`."
-        for name, error in lessons.never_succeeded().items():
-            return f"{name} never succeeded: {error}."
-        return ""
 
     # Trying
 
+    def _scripts(self, experiments: Sequence[Experiment]) -> list[tuple[Script, Experiment | None]]:
+        """Return the trials of a run. Each scenario first runs without its fault, to open connections."""
+        scripts: list[tuple[Script, Experiment | None]] = []
+        warm = set()
+        for experiment in experiments:
+            script = script_of(experiment)
+            plain = replace(script, faults=())
+            if not script.is_first and (script.operation, script.before, script.nodes[0]) not in warm:
+                warm.add((script.operation, script.before, script.nodes[0]))
+                scripts.append((plain, None))
+            scripts.append((script, experiment))
+            if script.is_first and self._has_jobs:  # the fault may cost the only job, and a run needs one
+                scripts.append((plain, None))
+        return scripts
+
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        first, warm_up = script_of(experiments[0]), self._warm_up(experiments[0])
-        scripts = [*warm_up, *map(script_of, experiments)]
-        if first.is_first and self._has_jobs:
-            # The fault may cost the only job, and a run without jobs proves nothing.
-            scripts.append(replace(first, faults=()))
-        planned = [self._pace.timed(trial, is_first=first.is_first) for trial in self._calls.trials(scripts)]
-        for place, experiment in enumerate(experiments, len(warm_up)):
-            if experiment.attempts:
-                planned[place] = self._pace.timed(planned[place], is_first=first.is_first, is_second_try=True)
-            if experiment.was_turned_away:
-                planned[place] = replace(planned[place], delay=LATE_RIVAL_SECONDS)
+        scripts, planned = self._scripts(experiments), []
+        made = self._calls.trials([script for script, _ in scripts])
+        for (script, experiment), trial in zip(scripts, made, strict=True):
+            is_second_try = experiment is not None and bool(experiment.attempts or experiment.misses)
+            timed = self._pace.timed(trial, is_first=script.is_first, is_second_try=is_second_try)
+            delay = LATE_RIVAL_SECONDS if experiment is not None and experiment.was_turned_away else 0.0
+            # The first finding is confirmed at once. Later ones are not worth a new cluster each.
+            stops = len(experiments) > 1 and not self._has_seen_violation
+            planned.append(replace(timed, delay=delay, stops_if_broken=stops))
         return self._plan(planned)
 
-    def _warm_up(self, first: Experiment) -> list[Script]:
-        """Return what runs before a run's first experiment, so that connections and scripts are set up."""
-        if script_of(first).is_first:
-            return []
-        return self._occasional.lead_up(first) or [replace(script_of(first), faults=())]
-
     def _plan(self, planned: Iterable[Trial]) -> Plan:
-        # What a set-up leaves to the background would be taken for the steps of the operation.
-        planned = (
-            replace(trial, settles=trial.listens and (self._pace.has_to_settle or bool(trial.before)))
-            for trial in planned
-        )
         return Plan(seed=0, duration=0.0, recovery=self._recovery, trials=tuple(planned))
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
-        """The second try of a lost reply follows no other fault: see `_may_be_out_of_retries`."""
-        if script_of(one).is_first or (other.fault == trials.LOSE_REPLY and other.attempts):
-            return one is other
-        if self._occasional.lead_up(one) or self._occasional.lead_up(other):
-            return one is other
-        if one.group != other.group or not self._has_jobs:
-            return one.group == other.group
-        # A job's recovery takes longer than a cluster's start, and a loss in company needs a second drain.
-        if len(script_of(one).faults) > 1:
+        if self._needs_own_cluster(one) or self._needs_own_cluster(other):
             return one is other
         # A restart would revive a worker that another fault has stranded, before the drain sees that.
-        return (one.fault == trials.KILL) == (other.fault == trials.KILL)
+        return not self._has_jobs or (one.fault == trials.KILL) == (other.fault == trials.KILL)
+
+    def _needs_own_cluster(self, experiment: Experiment) -> bool:
+        script = script_of(experiment)
+        # A job's recovery takes longer than a cluster's start, and a loss in company needs a second drain.
+        if script.is_first or (self._has_jobs and len(script.faults) > 1):
+            return True
+        return experiment.fault == trials.LOSE_REPLY and bool(experiment.attempts)  # see `needs_second_try`
 
     def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
         """Slow trials are spread over more clusters, which run side by side and report sooner."""
@@ -291,87 +242,86 @@ class MessageSteps(Steps):
         return batch[: max(1, sum(total <= BATCH_SECONDS for total in seconds))]
 
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
-        log = read_trials(run)
-        records = log.trials[len(self._warm_up(experiments[0])) :]
-        observed = [
-            Observed(
-                is_reached=self._is_reached(script_of(experiment), record),
-                astray=self._why_astray(script_of(experiment), record),
-                is_tentative=record.rival_waited or _may_be_out_of_retries(record, records),
-                is_turned_away=self._races.is_turned_away(experiment, record),
-                rival_failed=self._races.has_failed(experiment, record),
-                began=record.began / SECOND,
-                unjudged=record.unjudged or self._newly_unread(record),
-                passed=record.passed,
-                broken=frozenset(record.broken),
-                is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
-                is_certain=not log.rehearsed,
-                follow_ups=list(self._faults.in_recovery(experiment, record, self._polling, self._usual)),
-                at_first_call=self._occasional.at_first_call(experiment),
+        log, observed = read_trials(run), []
+        for place, ((script, experiment), record) in enumerate(
+            zip(self._scripts(experiments), log.trials, strict=False)
+        ):
+            if experiment is None:
+                continue
+            self._inventory.add_trial(record)
+            self._has_seen_violation |= bool(record.broken)
+            reply = credited_reply(script, record)
+            observed.append(
+                Observed(
+                    has_struck=record.struck == len(script.faults),
+                    is_reached=reply is not None,
+                    struck_reply=reply,
+                    is_tentative=needs_second_try(script, record, log.trials[:place]),
+                    is_turned_away=self._races.is_turned_away(experiment, record),
+                    rival_failed=self._races.has_failed(experiment, record),
+                    began=record.began / SECOND,
+                    unjudged=record.unjudged or self._inventory.newly_unread(record),
+                    passed=record.passed,
+                    broken=frozenset(record.broken),
+                    is_suspect=bool(record.broken or record.unjudged or record.is_unfinished),
+                    is_certain=not log.rehearsed,
+                    follow_ups=list(self._faults.in_recovery(experiment, record, self._rest, self._usual)),
+                )
             )
-            for experiment, record in zip(experiments, records, strict=False)
-        ]
-        for experiment, seen, record in zip(experiments, observed, records, strict=False):
-            self._book_news(record, seen.follow_ups)
-            if seen.at_first_call and not seen.is_reached:
-                self.remarks.append(remark_on_occasional_steps(experiment))
         return observed
 
-    def _is_reached(self, script: Script, record: TrialRecord) -> bool:
-        """Return whether each fault struck, and the first did not meet a timer's message of that label."""
-        if record.struck < len(script.faults):
-            return False
-        first = script.faults[0]
-        usual = self._usual_marks.get((script.operation, first.at), set())
-        struck = [
-            one for one in (*record.messages, *record.others) if one.fault and one.kind == first.at.kind
-        ]
-        return not struck or any(usual.issubset(message.marks) for message in struck)
-
-    def _why_astray(self, script: Script, record: TrialRecord) -> str:
-        if not record.was_bypassed or self._timers.is_only_periodic(script.faults[0].at.kind):
-            return ""
-        return f"it seems to have struck a periodic task's request with that label. {ADVICE_ON_TIMERS}"
-
-    def _newly_unread(self, record: TrialRecord) -> str:
-        """Name a link that can't be read and that only a fault has brought into use, or return ""."""
-        for link in record.unread:
-            entry = Entry(Reason.UNREAD, link.asker, link.asked, link.protocol)
-            if entry not in self._books:
-                return sentence_on_unread(entry)
-        return ""
-
-    def _book_news(self, record: TrialRecord, second_faults: Sequence[Experiment]) -> None:
-        """List the messages that the lesson did not have, unless they get a second fault."""
-        known = {entry[1:] for entry in self._books if entry.reason is not Reason.AFTER_A_FAULT}
-        self._recovery_kinds.update(script_of(second).faults[-1].at.kind for second in second_faults)
-        for message in (*record.messages, *record.others):
-            entry = Entry(Reason.AFTER_A_FAULT, message.asker, message.asked, message.label)
-            if message.kind in self._recovery_kinds:
-                del self._books[entry]
-            elif entry[1:] not in known and message.sent <= record.ended:  # later ones are the drain's
-                self._books[entry] += 1
+    # The verdict
 
     def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:
         return list(doubts_on_rivals(experiments))
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:
-        return list(remarks_on_rivals(experiments))
+        return list(caveats_on(experiments))
 
-    def books(self) -> dict[str, Any] | None:
-        return books_as_json(self._books, self._log.links) if self._books else None
+    def messages(self, experiments: Sequence[Experiment]) -> list[Entry]:
+        return self._inventory.entries(experiments)
+
+    def extent(self, experiments: Sequence[Experiment]) -> str:
+        statuses = [entry.status for entry in self.messages(experiments)]
+        passed = (script_of(experiment) for experiment in experiments if experiment.result is Result.OK)
+        kinds, calls = (
+            sum(map(statuses.count, OF_OPERATIONS)),
+            max((one.calls_on_a_key for one in passed), default=0),
+        )
+        sentence = (
+            f"{statuses.count(Status.STRUCK):,} of {counted(kinds, 'kind')} of message were struck, "
+            f"with at most {counted(calls, 'call')} on a key."
+        )
+        if others := statuses.count(Status.AT_REST):
+            sentence += f" Not struck: {counted(others, 'kind')} that the cluster also sends by itself."
+        return sentence
 
 
-def _may_be_out_of_retries(record: TrialRecord, of_its_run: Sequence[TrialRecord]) -> bool:
-    """Return whether a write lost its reply on a cluster that had already repeated a lost request.
+def _problem_in(log: TrialLog, planned: Sequence[Planned], verdict: Mapping[str, Any]) -> str:
+    """Say why nothing can be learned from a baseline run, or return ""."""
+    if verdict["violations"]:
+        return f"one operation at a time broke a property: {verdict['reason']}"
+    if Cause.HARNESS_ERROR in verdict.get("causes", ()):  # every trial would be undecided as well
+        return f"a run had an error: {verdict['reason']}"
+    if len(log.trials) < len(planned):
+        unjudged = log.trials[-1].unjudged if log.trials else ""
+        return f"{unjudged}." if unjudged else f"the run ended early: {verdict['reason']}"
+    records = [
+        (script.operation, record)
+        for (purpose, script), record in zip(planned, log.trials, strict=True)
+        if purpose not in (Purpose.FIRST, Purpose.OWN_KEY)
+    ]
+    succeeded = {name for name, record in records if record.outcome == "ok"}
+    return next(
+        (f"{name} never succeeded: {record.result}." for name, record in records if name not in succeeded), ""
+    )
 
-    The retry is what does the harm, and a budget or a circuit breaker may have ruled it out by then.
-    """
-    if not any(message.fault == trials.LOSE_REPLY and message.may_write for message in record.messages):
-        return False
-    return any(_has_retried(earlier) for earlier in of_its_run if earlier.began < record.began)
 
-
-def _has_retried(record: TrialRecord) -> bool:
-    lost = {one.kind for one in record.messages if one.fault in (trials.LOSE_REQUEST, trials.LOSE_REPLY)}
-    return any(one.kind in lost and one.faults_before and one.side == "operation" for one in record.messages)
+def _requests_of(calls: Iterable[BaselineCall]) -> set[MessagePoint]:
+    """Return the requests that these calls sent, except for polls that found nothing."""
+    return {
+        message.kind
+        for call in calls
+        for message in call.messages
+        if message.names_key or not call.rest.like(message, is_awaited=True)
+    }

@@ -2,42 +2,54 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
-from .lessons import REPEATS, Purpose
+from ...faults.trials import KILL
+from ...runner.trials.background import MIN_QUIET_SECONDS
+from .baseline import Purpose
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from ...faults.trials import Trial
+    from .baseline import BaselineCall
     from .grid import Script
-    from .operation_runs import OperationRun
+    from .scenarios import Scenario
 
 SECOND_TRY_SECONDS = 0.5
 """A second try allows for an operation that is this much slower than it has ever been."""
+RESTART_SECONDS = 1.0
 
 
 class Pace:
-    """The timing of the operations in a lesson. `has_jobs` if the workload itself follows their work."""
+    """The timing of baseline calls. The `scenarios` show which operations leave work to the background."""
 
-    def __init__(self, runs: Sequence[OperationRun] = (), *, has_jobs: bool = False) -> None:
+    def __init__(
+        self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = (), *, has_jobs: bool = False
+    ) -> None:
         self._warm: dict[str, float] = defaultdict(float)
         self._cold: dict[str, float] = defaultdict(float)
         """The seconds that each operation took on a new cluster."""
-        for run in runs:
-            longest = self._cold if run.purpose is Purpose.FIRST else self._warm
-            name, seconds = run.script.operation, (run.record.completed - run.record.began) / SECOND
-            longest[name] = max(longest[name], seconds)
-        alone = [run for run in runs if run.purpose is Purpose.ALONE and not has_jobs]
-        self._with_background = {
-            run.script.operation for run in runs if run.background_roles and not has_jobs
-        }
-        self.has_to_settle = bool(_usual(run for run in alone if run.background_roles - run.workers))
+        for call in made:
+            longest = self._cold if call.purpose is Purpose.FIRST else self._warm
+            longest[call.name] = max(longest[call.name], (call.record.completed - call.record.began) / SECOND)
+        background = [
+            (scenario, step)
+            for scenario in scenarios
+            for step in scenario.steps
+            if step.expected.may_write
+            and not step.is_awaited
+            and not has_jobs  # each job is waited for anyway
+        ]
+        self._with_background = {scenario.way.operation for scenario, _ in background}
+        self._has_to_settle = any(
+            step.point.asker not in scenario.calls[0].rest.workers for scenario, step in background
+        )
         """Whether a service works on after it has answered. That would be taken for the next call's steps."""
 
     def timed(self, trial: Trial, *, is_first: bool = False, is_second_try: bool = False) -> Trial:
@@ -48,17 +60,15 @@ class Pace:
             seconds = max(seconds, *(self._cold[name] for name in names))
         if is_second_try:
             seconds += SECOND_TRY_SECONDS
-        listens = self.has_to_settle or not names.isdisjoint(self._with_background)
-        return replace(trial, takes=round(seconds, 3), listens=listens)
+        names.update(call.f for call in trial.before)
+        listens = self._has_to_settle or not names.isdisjoint(self._with_background)
+        # What a set-up leaves to the background would be taken for the steps of the operation.
+        settles = listens and (self._has_to_settle or bool(trial.before))
+        return replace(trial, takes=round(seconds, 3), listens=listens, settles=settles)
 
     def seconds_of(self, script: Script) -> float:
-        """Return about how long the calls of a trial take."""
+        """Return about how long a trial takes."""
         per_key = (*script.before, *script.reads, *script.then, *script.reads)
         names = (script.operation, script.rival or "", *per_key * (1 + script.has_two_keys))
-        return sum(self._warm[name] for name in names)
-
-
-def _usual(runs: Iterable[OperationRun]) -> set[str]:
-    """Return the operations that have most of their runs on a fresh key among these."""
-    counts = Counter(run.script.operation for run in runs)
-    return {name for name, count in counts.items() if 2 * count > REPEATS}
+        calls = sum(self._warm[name] + MIN_QUIET_SECONDS * (name in self._with_background) for name in names)
+        return calls + sum(fault.seconds + RESTART_SECONDS * (fault.fault == KILL) for fault in script.faults)

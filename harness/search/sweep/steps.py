@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from ...faults.plan import Plan
     from ...store.directory import RunDirectory
     from .grid import Experiment
+    from .inventory import Entry
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -19,15 +20,15 @@ class Observed:
     """What a run recorded of one experiment."""
 
     is_reached: bool
-    astray: str = ""
-    """Why its fault may have struck something other than its step."""
+    """Whether its faults struck its step. Only then can it pass."""
+    has_struck: bool = False
+    """Whether they struck anything. That is enough to be the cause of a violation."""
+    struck_reply: str | None = None
     is_tentative: bool = False
     """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
     is_turned_away: bool = False
     """Whether its rival stopped short of what it usually sends, and so may not have raced."""
     rival_failed: bool = False
-    is_impossible: bool = False
-    """Whether its step turned out to come only where no fault can strike. A remark then says so."""
     began: float = 0.0
     """Seconds into the run."""
     unjudged: str = ""
@@ -39,8 +40,6 @@ class Observed:
     is_certain: bool = True
     follow_ups: list[Experiment] = field(default_factory=list)
     """Second faults, at the steps by which the system recovered from this one."""
-    at_first_call: list[Experiment] = field(default_factory=list)
-    """Experiments that try the same where its step is sure to come. They are added if it was missed."""
 
 
 class Steps(ABC):
@@ -50,6 +49,8 @@ class Steps(ABC):
     """How many experiments share a cluster at most."""
     own_gate: ClassVar[str]
     """The sanity check that fails when one experiment of a run misses its step. The others still count."""
+    tiers: ClassVar[tuple[str, ...]]
+    """What each tier tries, from tier 1."""
 
     def __init__(self, faults: Mapping[str, str]) -> None:
         self.faults = faults
@@ -60,18 +61,17 @@ class Steps(ABC):
         self.learned_from: list[str] = []
         """The stored runs from which the steps were learned."""
 
-    @property
-    def teaches_steps(self) -> bool:
-        """Whether the present lesson is one from which steps are learned, and no mere control."""
-        return True
+    def load(self) -> tuple[Plan, float] | None:
+        """Return the plan and the rate of the workload's plain load, unless the baseline runs have that."""
+        return None
 
     @abstractmethod
-    def next_lesson(self) -> Plan | None:
+    def next_baseline(self) -> Plan | None:
         """Return the plan of the next run from which steps are learned, or None when all are known."""
 
     @abstractmethod
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
-        """Take the run of that plan, and return the experiments it leads to, the most promising first."""
+        """Take the run of that plan, and return the experiments it leads to."""
 
     @abstractmethod
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
@@ -81,16 +81,23 @@ class Steps(ABC):
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
         """Return what that run recorded of each experiment that it began."""
 
-    def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:
-        return one.group == other.group
+    @abstractmethod
+    def extent(self, experiments: Sequence[Experiment]) -> str:
+        """Return a sentence on what these experiments have struck, and within which bounds."""
+
+    def arrange(self, experiments: Sequence[Experiment]) -> None:  # noqa: B027  for subclasses
+        """Move experiments to other tiers, if the results so far call for that."""
+
+    def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:  # noqa: ARG002  for subclasses
+        return True
 
     def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
         """Return as many of these as one run is to carry out."""
         return list(experiments[: self.per_run])
 
-    def books(self) -> dict[str, Any] | None:
-        """Return what was seen and what became of it, as the verdict has it, if there are such books."""
-        return None
+    def messages(self, experiments: Sequence[Experiment]) -> list[Entry]:  # noqa: ARG002  for subclasses
+        """Return each kind of message that was seen, and whether these experiments have struck it."""
+        return []
 
     def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
         """Return sentences on why these results are no pass, even if each of them is one."""
@@ -99,3 +106,7 @@ class Steps(ABC):
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
         """Return sentences on how to read these results."""
         return []
+
+
+def counted(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -16,6 +16,8 @@ from splitbrain.agent.disk.crash_points import ANY_POINT, Call, CrashPoints, Pat
         ("base/16384/2619_fsm", "base/*/*_fsm"),
         ("ib_logfile0", "ib_logfile*"),
         ("db-journal", "db-journal"),
+        ("blocks/0cc175b9c0f1b6a8.tmpfb93c1d0", "blocks/*.tmp*"),
+        ("blocks/0cc175b9c0f1b6a8.tmpfb930120", "blocks/*.tmp*"),
     ],
 )
 def test_numbers_in_a_path_become_stars(path, pattern):
@@ -26,6 +28,42 @@ def test_random_names_without_digits_are_merged_once_there_are_several():
     patterns = Patterns()
     found = [patterns.of(f"tmp{name}.new/data") for name in ("aqx", "bwy", "cez", "dru", "fti", "gko")]
     assert found[-2:] == ["tmp*.new/data"] * 2
+
+
+def reported(points, field="seen"):
+    return {(each["effect"], each["follows"]) for each in points.report() if each[field]}
+
+
+def test_names_that_differ_only_by_a_hash_are_one_point_also_the_first_ones():
+    points = CrashPoints(Random(0))
+    for name in ("ec", "cb", "1f", "da", "07", "ff", "3c"):
+        for call in (Call("create", f"blocks/{name}/data"), Call("fsyncdir", f"blocks/{name}")):
+            points.observe(call, 0.0, unsynced_data=False)
+    points.observe(Call("write", "db"), 0.0, unsynced_data=False)
+    assert reported(points) == {
+        ("create blocks/*/data", ""),
+        ("fsyncdir blocks/*", "create blocks/*/data"),
+        ("write db", ""),
+    }
+
+
+def test_a_trigger_that_watches_counts_the_calls_of_its_time_and_strikes_after_it():
+    points, trigger = CrashPoints(Random(0)), Trigger("t", ANY_POINT, {"watch": 5}, 0)
+    points.ready(0.0)
+    points.observe(Call("create", "schema"), 1.0, unsynced_data=False)
+    points.aim(trigger, 2.0)
+    fired = [
+        points.fires(trigger, call, points.observe(call, now, unsynced_data=False), now)
+        for call, now in ((Call("write", "log"), 3.0), (Call("fsync", "log"), 7.5))
+    ]
+    assert (fired, reported(points, "watched")) == ([False, True], {("write log", "")})
+
+
+def test_a_trigger_leaves_the_files_of_narrower_points_alone():
+    points, trigger = CrashPoints(Random(0)), Trigger("t", "write *", {"besides": ["*.log"]}, 0)
+    calls = [Call("write", "7.log"), Call("write", "7")]
+    fired = [points.fires(trigger, call, points.observe(call, 0, unsynced_data=False), 0) for call in calls]
+    assert fired == [False, True]
 
 
 def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():

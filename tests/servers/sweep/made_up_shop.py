@@ -24,6 +24,13 @@ class FewKeys(Orders):
         return gen.cycle([{"f": "order", "key": key} for key in ("k1", "k2")])
 
 
+class OnePerKey(Orders):
+    name = "one-per-key"
+
+    def generator(self, options, random):
+        return gen.cycle([{"f": "order", "key": f"k{number}"} for number in range(9999)])
+
+
 class Anything(Promise):
     name, summary, method = "anything", "all is allowed", "operations"
 
@@ -33,9 +40,13 @@ class Anything(Promise):
 
 class Shop(Servers):
     nodes = {"app": ServerRole(port=80), "worker": ServerRole(), "redis": ServerRole(port=6379)}
-    workloads = (f"{__file__}:Orders", f"{__file__}:Parcels", f"{__file__}:FewKeys")
+    workloads = tuple(f"{__file__}:{name}" for name in ("Orders", "Parcels", "FewKeys", "OnePerKey"))
     promises = (f"{__file__}:Anything",)
     order = create = pay = ship = connect = print
 
     def start(self, node):
         return ["true"]
+
+
+class Declaring(Shop):
+    sweeps = {"order": (["order"], ["order"], ["order"])}

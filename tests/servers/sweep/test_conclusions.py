@@ -1,6 +1,6 @@
 """What a sweep concludes from runs that several experiments share, against a model with known answers."""
 
-from dataclasses import replace
+import json
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -8,23 +8,24 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from splitbrain import __version__
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan
 from splitbrain.findings.fingerprint import Fingerprint
 from splitbrain.search.real.search import Progress
 from splitbrain.search.sweep.grid import Experiment, Grid, Result, Script, resumed
 from splitbrain.search.sweep.steps import Observed, Steps
-from splitbrain.search.sweep.sweep import MAX_STRAYS, Sweep
+from splitbrain.search.sweep.sweep import MAX_MISSES, Sweep
 from splitbrain.search.sweep.verdict import verdict_of_sweep
 
 SPACE = SimpleNamespace(
-    workloads=["w"], fixed=SimpleNamespace(nodes=None), system=SimpleNamespace(name="model")
+    workloads=["w"], fixed=SimpleNamespace(nodes=None, bugs=()), system=SimpleNamespace(name="model")
 )
 RIGHT = {
     "harmless": Result.OK,
     "seen at once": Result.BROKEN,
     "seen at the end": Result.BROKEN,
-    "strikes a timer": Result.NOT_JUDGED,
+    "strikes a timer": Result.NOT_REACHED,
     "blocks the rival": Result.OK,
     "turns the rival away": Result.OK,
     "never comes": Result.NOT_REACHED,
@@ -37,13 +38,16 @@ RIGHT = {
 class Model(Steps):
     """Each experiment's `fault` says what it does."""
 
-    per_run, own_gate = 5, "reached"
+    per_run, own_gate, tiers = 5, "reached", ("first", "second")
 
-    def next_lesson(self):
+    def extent(self, experiments):
+        return "All were struck."
+
+    def next_baseline(self):
         return None
 
     def learn(self, run, verdict):
-        raise AssertionError
+        return []
 
     def plan(self, experiments):
         self.effects = [experiment.fault for experiment in experiments]
@@ -54,8 +58,8 @@ class Model(Steps):
     def observe(self, experiments, run):
         return [
             Observed(
-                is_reached=effect != "never comes",
-                astray="a timer" * (effect == "strikes a timer"),
+                is_reached=effect not in ("never comes", "strikes a timer"),
+                has_struck=effect != "never comes",
                 is_tentative=effect == "blocks the rival",
                 is_turned_away=effect == "turns the rival away",
                 rival_failed=effect == "turns the rival away",
@@ -91,7 +95,7 @@ def grid_of(effects, kind=Unsaved):
     experiments = [
         Experiment(group="f", step=str(n), fault=effect, how=Script("f")) for n, effect in enumerate(effects)
     ]
-    return kind(digest="code", experiments=experiments)
+    return kind(digest="code", experiments=experiments, splitbrain=__version__)
 
 
 def swept(grid, file=Path(), most_runs=200, kind=Model):
@@ -127,9 +131,14 @@ def test_a_violation_that_no_experiment_shows_alone_is_reported_without_a_cause(
 
 
 def test_a_sweep_resumes_where_it_was_cut_short_but_not_with_other_code(tmp_path):
-    file = tmp_path / "sweep.json"
-    assert swept(grid_of(["harmless"] * 10, Grid), file, most_runs=1)["valid"] == "unknown"
-    assert swept(resumed(file, "code"), file, most_runs=1)["valid"] is True
+    file, grid = tmp_path / "sweep.json", grid_of(["harmless"] * 10, Grid)
+    grid.baselines.append("baseline")
+    (tmp_path / "baseline").mkdir()
+    for name in ("run.json", "verdict.json"):
+        (tmp_path / "baseline" / name).write_text('{"version": 1}')
+    assert swept(grid, file, most_runs=1)["valid"] == "unknown"
+    verdict = swept(resumed(file, "code"), file, most_runs=1)
+    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 10)
     with pytest.raises(UsageError, match="other options or other code"):
         resumed(file, "edited code")
 
@@ -150,23 +159,7 @@ def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
     assert (verdict["valid"], [row["group"] for row in verdict["grid"][3:]]) == (True, ["after 1"])
 
 
-@pytest.mark.parametrize(
-    ("effect", "valid"), [("harmless", "unknown"), ("seen at once", False), ("never comes", "unknown")]
-)
-def test_a_step_that_keeps_being_missed_may_break_at_the_first_call_but_never_passes(effect, valid):
-    class Occasional(Model):
-        def observe(self, experiments, run):
-            firsts = [Experiment(group="first", step="0", fault=effect, how=Script("f"))]
-            return [
-                replace(seen, at_first_call=firsts * (each.group == "f"))
-                for each, seen in zip(experiments, super().observe(experiments, run), strict=True)
-            ]
-
-    verdict = swept(grid_of(["never comes"]), kind=Occasional)
-    assert (verdict["valid"], [row["group"] for row in verdict["grid"]]) == (valid, ["f", "first"])
-
-
-@pytest.mark.parametrize(("strays", "valid"), [(MAX_STRAYS - 1, True), (MAX_STRAYS, "unknown")])
+@pytest.mark.parametrize(("strays", "valid"), [(MAX_MISSES - 1, True), (MAX_MISSES, "unknown")])
 def test_a_fault_that_strikes_a_timer_is_aimed_again_for_a_while(strays, valid):
     effects = iter(["blocks the rival", *["strikes a timer"] * strays])
 
@@ -189,7 +182,7 @@ def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of
     class SecondUnchecked(Model):
         def observe(self, experiments, run):
             first, *others = super().observe(experiments, run)
-            return [first, *(Observed(is_reached=True) for _ in others)]
+            return [first, *(Observed(is_reached=True, has_struck=True) for _ in others)]
 
     assert swept(grid_of(["seen at once"] * 2), kind=SecondUnchecked)["trials"]["broken"] == 2
 
@@ -206,3 +199,28 @@ def test_what_the_steps_make_of_all_results_can_withhold_the_pass():
             return ["None got in."] * all(experiment.rival_failed for experiment in experiments)
 
     assert swept(grid_of(["turns the rival away"] * 2), kind=Doubting)["reason"] == "None got in."
+
+
+def test_a_sweep_that_is_stopped_says_which_tiers_are_complete():
+    grid = grid_of(["harmless"] * 12)
+    for experiment in grid.experiments[:8]:
+        experiment.tier = 2
+    assert "Complete: tier 1 (first). Add --resume" in swept(grid, most_runs=1)["reason"]
+
+
+def test_a_miss_that_was_still_to_be_repeated_is_shown_as_a_miss():
+    (row,) = swept(grid_of(["never comes"]), most_runs=1)["grid"]
+    assert row["cells"]["never comes"]["result"] == "not reached"
+
+
+def test_a_sweep_of_an_earlier_release_resumes_with_its_findings_and_none_of_its_passes(tmp_path):
+    how = {"type": "messages", "operation": "f"}
+    found = {"kind": "TWICE", "finding": "twice", "summary": "Twice.", "run": "run", "found_after": 1.0}
+    cells = [{"result": "ok"}, {"result": "broken", "found": [found], "was_alone": True}]
+    experiments = [
+        {"group": "f", "step": "s", "fault": "kill", "how": how, "strays": 0, **cell} for cell in cells
+    ]
+    (tmp_path / "sweep.json").write_text(
+        json.dumps({"version": 1, "digest": "code", "experiments": experiments})
+    )
+    assert [one.result for one in resumed(tmp_path / "sweep.json", "code").experiments] == [Result.BROKEN]

@@ -4,9 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.runner.trials.rivals import is_blocked
-from splitbrain.search.sweep import messages
 from splitbrain.search.sweep.grid import Result
-from splitbrain.spec.trial_log import Message, TrialLog, TrialRecord
+from splitbrain.spec.trial_log import Message, TrialRecord
 from splitbrain.systems.contract import SECOND
 
 USUAL = ("POST /order", "SET guard:?", "INCR count:?")
@@ -31,13 +30,12 @@ def of_the_rival(label):
     [("ok", 3, False, False), ("ok", 2, True, False), ("info", 2, True, True), ("fail", 3, True, True)],
 )
 def test_a_rival_is_turned_away_by_an_error_or_by_a_polite_refusal(
-    learned, monkeypatch, outcome, sent, is_turned_away, has_failed
+    learned, outcome, sent, is_turned_away, has_failed
 ):
     record = TrialRecord(
         began=1, struck=1, rival_outcome=outcome, messages=[*map(of_the_rival, USUAL[:sent])]
     )
-    monkeypatch.setattr(messages, "read_trials", lambda run: TrialLog(trials=[TrialRecord(began=0), record]))
-    [seen] = learned.sweep.observe(learned.experiments[:1], None)
+    [seen] = learned.observe(learned.experiments[:1], record)
     assert (seen.is_turned_away, seen.rival_failed) == (is_turned_away, has_failed)
 
 
@@ -59,7 +57,7 @@ def test_failed_rivals_are_counted_and_one_that_never_got_in_is_a_doubt(learned,
 
 def test_each_step_is_raced_on_two_nodes_and_within_each_of_them(learn):
     learned = learn(lambda wire, f, key: wire.ask("INCR total"), faults=("hold-request",), nodes=2)
-    trials = learned.sweep.plan(learned.experiments).trials[1:]
+    trials = [trial for trial in learned.sweep.plan(learned.experiments).trials if trial.faults]
     assert {one.rival: trial.threads(2) for one, trial in zip(learned.experiments, trials, strict=True)} == {
         "order": (0, 1),
         "order on another key": (1, 0),
@@ -87,7 +85,7 @@ def test_a_write_that_only_a_rival_sends_without_any_fault_is_a_doubt(learn):
             wire.ask(f"SET owner:{key} me")
 
     learned = learn(program, faults=("hold-request",), nodes=2)
-    assert "`app > redis: SET owner:?` may write, and was not swept: only a rival sent it" in learned.doubts
+    assert "`app > redis: SET owner:?` may write, and was not swept" in learned.doubts
 
 
 @pytest.mark.parametrize("on_one_node", [True, False])
@@ -96,27 +94,17 @@ def test_a_silent_rival_seems_blocked_only_on_the_node_of_the_held_operation(on_
     assert is_blocked(messages, SECOND, on_one_node=on_one_node) == on_one_node
 
 
-def writing_once_beside_a_rival(peer):
+def test_a_keyless_write_that_a_rival_sends_once_is_a_doubt(learn):
     def program(wire, f, key):
         wire.ask(f"INCR count:{key}")
         if wire.node == 1 and wire.state.setdefault("first rival", key) == key:
-            wire.ask("INCR conflicts", peer=peer)
+            wire.ask("INCR conflicts")
 
-    return program
-
-
-def test_a_keyless_write_that_a_rival_sends_once_is_a_doubt(learn):
-    learned = learn(writing_once_beside_a_rival("app"), faults=("hold-request",))
+    learned = learn(program, faults=("hold-request",))
     assert "`app > redis: INCR conflicts` may write, and was not swept" in learned.doubts
 
 
-def test_a_single_write_of_a_node_that_took_no_part_is_only_listed(learn):
-    learned = learn(writing_once_beside_a_rival("worker"), faults=("hold-request",))
-    [listed] = (account for account in learned.books["accounts"] if account["reason"] == "after-a-fault")
-    assert ([entry["label"] for entry in listed["entries"]], learned.doubts) == (["INCR conflicts"], "")
-
-
-@pytest.mark.parametrize(("ticks", "size"), [(0, 4), (100, 3), (2000, 1)])
+@pytest.mark.parametrize(("ticks", "size"), [(0, 4), (400, 3), (5000, 1)])
 def test_slow_trials_are_spread_over_more_clusters(learn, ticks, size):
     def program(wire, f, key):
         wire.ask(f"SET guard:{key} 1")
@@ -134,5 +122,5 @@ def test_the_race_of_an_operation_with_itself_at_its_write_is_the_promising_one(
         wire.ask(f"SET count:{key} 1")
 
     experiments = learn(program, faults=("hold-request",)).experiments
-    promising = [(each.step, each.rival) for each in experiments if each.is_promising]
+    promising = [(each.step, each.rival) for each in experiments if each.is_promising and each.tier == 1]
     assert promising == [("app > redis: SET count:?", "order")]

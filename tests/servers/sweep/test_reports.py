@@ -8,7 +8,8 @@ import pytest
 from splitbrain.faults.trials import Call, Trial
 from splitbrain.plugins.libraries import library_versions
 from splitbrain.report.issue.trial_logs import lines_of_trial
-from splitbrain.report.race import shorten_step
+from splitbrain.report.race import brief, race_of, render_race, shorten_step
+from splitbrain.report.sweep import render_sweep
 from splitbrain.spec.trial_log import TrialRecord
 
 COLUMNS = ", ".join(f'"shop_order"."{name}"' for name in ("id", "state", "total", "created", "customer"))
@@ -20,6 +21,77 @@ def test_a_shortened_step_keeps_its_table(longest):
     short = shorten_step(step, longest)
     assert (short.startswith("app > db: SEL"), 'FROM "shop_order"' in short) == (True, True)
     assert len(short) <= longest
+
+
+@pytest.mark.parametrize(
+    ("step", "shown"),
+    [
+        (
+            f'app > db: SELECT {COLUMNS} FROM "shop_order" WHERE id = ? FOR UPDATE #2',
+            "app > db: SELECT … FROM shop_order … FOR UPDATE #2",
+        ),
+        ('UPDATE "a" SET "n" = ? WHERE "a"."id" = ?', "UPDATE a"),
+        (
+            f"WITH next AS (SELECT {COLUMNS} FROM jobs FOR UPDATE) UPDATE boss.job SET n = ?",
+            "UPDATE boss.job",
+        ),
+        (
+            "app > db: SELECT used FROM coupons WHERE code = ?",
+            "app > db: SELECT used FROM coupons WHERE code = ?",
+        ),
+        ("clients > app: POST /" + "from/" * 20, "clients > app: POST /" + "from/" * 20),
+    ],
+)
+def test_a_generated_statement_is_shown_as_its_verb_and_table(step, shown):
+    assert brief(step) == shown
+
+
+def test_a_long_race_is_cut_to_the_messages_that_use_the_held_data():
+    link, write = {"asker": "app", "asked": "db"}, 'UPDATE "stock" SET "n" = ? WHERE "stock"."id" = ?'
+    labels = [(f'SELECT {COLUMNS} FROM "{table}"', table) for table in ("stock", *["users"] * 10)]
+    messages = [
+        {**link, "node": node, "label": label, "touches": [table], "side": side}
+        for node, side in (("app1", "operation"), ("app2", "rival"))
+        for label, table in (*labels, (write, "stock"))
+    ]
+    messages = [{**message, "sent": sent} for sent, message in enumerate(messages)]
+    messages[len(labels)] |= {"fault": "hold-request", "released": 99}
+    fault = {"fault": "hold-request", "at": {**link, "label": write}}
+    planned = {"operation": {"f": "buy"}, "rival": {"f": "buy"}, "faults": [fault]}
+    race = race_of(
+        {"trial": {"planned": planned, "recorded": {"began": 0, "struck": 1, "messages": messages}}}
+    )
+    assert [line.strip(" |") for line in render_race(race.abridged(14), 90)[2:]] == [
+        "app1 > db: SELECT … FROM stock",
+        "app1 > db: UPDATE stock [HELD]",
+        "app2 > db: SELECT … FROM stock",
+        "app2 > db: UPDATE stock",
+        "app1 > db: UPDATE stock [LET GO]",
+    ]
+
+
+def test_rows_that_are_all_ok_are_only_counted():
+    def row(group, step, result):
+        return {
+            "group": group,
+            "step": step,
+            "cells": {"kill": {"result": result, "kinds": [], "rivals": []}},
+        }
+
+    grid = [row("pay", "GET a", "ok"), row("pay", "SET a", "not reached"), row("ship", "SET b", "ok")]
+    verdict = {
+        "valid": "unknown",
+        "reason": "So.",
+        "runs": 1,
+        "seconds": 1,
+        "page": "sweep.html",
+        "grid": grid,
+    }
+    verdict |= {
+        "faults": {"kill": ""},
+        **dict.fromkeys(("remarks", "violations", "messages", "learned_from"), ()),
+    }
+    assert "pay\n  SET a  missed\n  and 1 step all ok\nship: 1 step all ok\n" in render_sweep(verdict)
 
 
 def test_the_lines_of_a_trial_name_its_key_or_have_its_time(tmp_path):

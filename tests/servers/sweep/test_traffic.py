@@ -75,7 +75,7 @@ def test_a_poll_is_a_step_only_when_it_fetches_the_job_of_this_trial_by_whatever
     assert wire.exchange(pop)
     assert wire.exchange(pop, resp(old))
     assert not wire.exchange(pop, resp(new))
-    assert [point for point, _ in polling.steps(second.messages)] == [at("SET ?"), fetch]
+    assert [polling.is_usual(message) for message in second.messages] == [False, True, False, False]
 
 
 def test_a_blocking_pop_belongs_to_the_time_at_which_it_is_answered():

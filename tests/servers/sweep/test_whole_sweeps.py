@@ -101,9 +101,9 @@ def test_a_sweep_that_fails_fast_ends_at_its_first_confirmed_finding(postgresql,
 
 @pytest.mark.nightly
 def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
-    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "2", folder=tmp_path)["valid"] == "unknown"
+    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "4", folder=tmp_path)["valid"] == "unknown"
     verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
-    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 46)
+    assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 63)
 
 
 @pytest.mark.parametrize(
@@ -231,7 +231,7 @@ def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgr
     service, connect = tmp_path / "service.py", 'psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)'
     shared = f"from contextlib import nullcontext\nDB = {connect}\ndef redeem"
     service.write_text(service.read_text().replace(connect, "nullcontext(DB)").replace("def redeem", shared))
-    verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--seeds=5", folder=tmp_path)
+    verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--seeds=6", folder=tmp_path)
     assert verdict["trials"]["ok"] == 0
     assert "redeem had no answer afterwards" in " ".join(verdict["remarks"])
 

@@ -58,6 +58,10 @@ class Reply(NamedTuple):
     changed_nothing: bool = False
     """Whether it proves that the request had no effect, as `UPDATE 0` does."""
     values: bytes = b""
+    body: bytes | None = None
+    """What its shape is taken from, if not from `values`."""
+    is_whole: bool = True
+    """False while its body is still to come. `Protocol.late_reply` then has the rest."""
 
 
 class Protocol(ABC):
@@ -66,6 +70,8 @@ class Protocol(ABC):
     name: ClassVar[str]
     pushed = 0
     """How many messages the server has sent that answer no request."""
+    late_reply: Reply | None = None
+    """An earlier reply once more, if the latest bytes have brought more of its body."""
 
     @staticmethod
     @abstractmethod

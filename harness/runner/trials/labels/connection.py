@@ -40,6 +40,11 @@ class ConnectionReader:
         return self._protocol.pushed if self._protocol else 0
 
     @property
+    def late_reply(self) -> Reply | None:
+        """An earlier reply once more, if the server's latest bytes have brought more of its body."""
+        return self._protocol.late_reply if self._protocol and not self.unreadable else None
+
+    @property
     def unfinished_bytes(self) -> int:
         """How many of the client's bytes wait for the rest of their request."""
         return self._protocol.unfinished_bytes if self._protocol else len(self._start)
@@ -117,6 +122,8 @@ def _one_reply(requests: list[Request], replies: list[Reply]) -> Reply:
         has_data=any(reply.has_data for _, reply in pairs),
         changed_nothing=all(reply.changed_nothing for request, reply in pairs if request.may_write),
         values=b" ".join(reply.values for _, reply in pairs),
+        body=replies[-1].body,
+        is_whole=replies[-1].is_whole,
     )
 
 

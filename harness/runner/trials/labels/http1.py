@@ -1,18 +1,22 @@
 """Labels for HTTP/1: the method and the path. Queries, headers and bodies are left out.
 
 A request counts from the end of its head, since a server may act without reading the body. A reply counts
-from the head of the final response, since a client may act without reading that body.
+from the head of the final response, since a client may act without reading that body. If the body
+comes in later writes, the reply is reported once more with it, since only that shows whether a poll found
+work.
 """
 
 from __future__ import annotations
 
 import re
 from collections import deque
+from dataclasses import dataclass, field
 from http import HTTPStatus
 
 import h11
 
 from .base import ANYTHING, Protocol, Reply, Request, UnreadableError, without_values
+from .shapes import MAX_BYTES
 
 SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS")
 """They only read (RFC 9110, section 9.2.1)."""
@@ -23,6 +27,33 @@ MALFORMED = "malformed HTTP/1"
 _METHOD = re.compile(rb"(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ")
 _AUTHORITY = re.compile(rb"^\w+://[^/]*")
 """A request to a proxy names the host, and may name a user and a password."""
+
+
+@dataclass
+class _Response:
+    """The head of a response, and its body so far. `of_request` is the request's late body."""
+
+    head: h11.Response
+    of_request: bytes
+    body: bytearray = field(default_factory=bytearray)
+
+    @property
+    def has_telling_body(self) -> bool:
+        """Whether its first piece has come, if only the end of the connection ends it. That has no write."""
+        names = {name for name, _ in self.head.headers}
+        return bool(self.body) and names.isdisjoint((b"content-length", b"transfer-encoding"))
+
+    def reply(self, *, is_whole: bool) -> Reply:
+        """The body may be still to come, so its stated length tells if it is more than `[]` or `null`."""
+        headers = dict(self.head.headers)
+        is_empty = b"content-length" in headers and int(headers[b"content-length"]) <= LONGEST_EMPTY_BODY
+        return Reply(
+            str(self.head.status_code),
+            has_data=self.head.status_code == HTTPStatus.OK and not is_empty,
+            values=b" ".join([headers.get(b"location", b""), self.of_request, self.body]),
+            body=bytes(self.body[:MAX_BYTES]),
+            is_whole=is_whole,
+        )
 
 
 class Http1(Protocol):
@@ -36,6 +67,7 @@ class Http1(Protocol):
         self._unanswered: deque[h11.Request] = deque()
         self._late_body = bytearray()
         """What came of a request's body after its head. The keys in it are reported with the reply."""
+        self._response: _Response | None = None
 
     @staticmethod
     def recognises(start: bytes) -> bool:
@@ -65,6 +97,7 @@ class Http1(Protocol):
 
     def replies(self, data: bytes) -> list[Reply]:
         replies: list[Reply] = []
+        self.late_reply = None
         while data:
             if self._response_parser is None and not self._unanswered:
                 self.pushed += 1  # such as 408, before an idle connection is closed
@@ -77,16 +110,27 @@ class Http1(Protocol):
 
     def _read_response(self, parser: h11.Connection, replies: list[Reply]) -> bytes:
         """Add the response to `replies` if its head is whole. Return the bytes that follow its end."""
-        while (event := _next_event(parser)) is not h11.NEED_DATA:
+        was_reported, has_ended = self._response is not None, False
+        was_full = self._response is not None and len(self._response.body) >= MAX_HEAD_BYTES
+        while not has_ended and (event := _next_event(parser)) is not h11.NEED_DATA:
             if parser.their_state is h11.SWITCHED_PROTOCOL:
                 raise UnreadableError(_upgraded_to(event))
             if isinstance(event, h11.Response):
-                replies.append(_reply(event, b"%s %s" % (self._late_body, parser.trailing_data[0])))
+                self._response = _Response(event, bytes(self._late_body))
                 self._late_body.clear()
-            elif isinstance(event, h11.EndOfMessage):
-                self._response_parser = None
-                return parser.trailing_data[0]
-        return b""
+            elif isinstance(event, h11.Data) and self._response is not None and not was_full:
+                self._response.body += event.data
+            has_ended = isinstance(event, h11.EndOfMessage)
+        if self._response is not None:
+            is_whole = has_ended or self._response.has_telling_body
+            if not was_reported:
+                replies.append(self._response.reply(is_whole=is_whole))
+            elif has_ended or (is_whole and not was_full):
+                self.late_reply = self._response.reply(is_whole=True)
+        if not has_ended:
+            return b""
+        self._response_parser = self._response = None
+        return parser.trailing_data[0]
 
 
 def _next_event(parser: h11.Connection) -> object:
@@ -120,15 +164,4 @@ def _request(head: h11.Request) -> Request:
         frozenset({ANYTHING}),
         may_write=head.method not in SAFE_METHODS,
         values=b" ".join([head.target, *(value for _, value in head.headers)]),
-    )
-
-
-def _reply(head: h11.Response, body: bytes) -> Reply:
-    """The body may be still to come, so its stated length tells whether it is more than `[]` or `null`."""
-    headers = dict(head.headers)
-    is_empty = b"content-length" in headers and int(headers[b"content-length"]) <= LONGEST_EMPTY_BODY
-    return Reply(
-        str(head.status_code),
-        has_data=head.status_code == HTTPStatus.OK and not is_empty,
-        values=b"%s %s" % (headers.get(b"location", b""), body),
     )

@@ -56,6 +56,12 @@ _TABLE = re.compile(
     r'\b(?:FROM(?! STDIN\b)|INTO|(?<!FOR )(?<!DO )UPDATE|JOIN|TABLE|USING|COPY) (?:ONLY )?([\w".?]+)',
     re.IGNORECASE,
 )
+_WRITTEN_TABLE = re.compile(
+    r'\b(INSERT INTO|DELETE FROM|MERGE INTO|(?<!FOR )(?<!DO )(?<!KEY )UPDATE) (?:ONLY )?([\w".?]+)',
+    re.IGNORECASE,
+)
+_READ_TABLE = re.compile(r'\b(FROM) (?:ONLY )?([\w".?]+)', re.IGNORECASE)
+_TELLING_CLAUSE = re.compile(r"\b(?:FOR (?:NO KEY )?UPDATE|FOR SHARE|ON CONFLICT)\b", re.IGNORECASE)
 _MORE_THAN_A_TABLE = re.compile(r'\bFROM [\w".?]+(?:\(|(?: AS)?(?: [\w"]+)? ?,)', re.IGNORECASE)
 _CONTROL = re.compile(
     r"(BEGIN|START|COMMIT(?! PREPARED)|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|DEALLOCATE"
@@ -130,6 +136,19 @@ def _masked(token: _Token) -> str:
 def first_table(label: str) -> re.Match[str] | None:
     """Return where a statement first names a table, with the keyword before it."""
     return _TABLE.search(label)
+
+
+def verb_and_table(label: str) -> str | None:
+    """Return a statement as `SELECT … FROM orders FOR UPDATE`, or None if it names no table.
+
+    Of several statements, or of one with WITH, a part that writes is shown.
+    """
+    found = _WRITTEN_TABLE.search(label) or (_QUERY.search(label) and _READ_TABLE.search(label))
+    if not found:
+        return None
+    verb = "SELECT … FROM" if found[1].upper() == "FROM" else found[1]
+    clause = _TELLING_CLAUSE.search(label, found.end())
+    return " ".join(filter(None, [verb, found[2].replace('"', ""), clause and f"… {clause[0]}"]))
 
 
 def tables_of(label: str) -> frozenset[str]:

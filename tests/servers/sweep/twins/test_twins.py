@@ -75,7 +75,6 @@ def sweep(twin, folder):
     (folder / "verdict.json").write_text(done.stdout)
     verdict = json.loads(done.stdout)
     assert verdict.get("grid") or verdict.get("seconds", 0) >= MOST_SECONDS, verdict
-    assert "don't balance" not in done.stdout
     return verdict
 
 

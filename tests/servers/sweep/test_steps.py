@@ -1,13 +1,11 @@
-"""What a sweep learns from programs on the made-up wire: each write is a step, or a doubt."""
+"""What a sweep learns from programs on the made-up wire: each write of an operation is a step, or a doubt."""
 
 import uuid
 from itertools import count
 
 import pytest
 
-from splitbrain.search.sweep import messages
-from splitbrain.search.sweep.balance import imbalances
-from splitbrain.spec.trial_log import Message, TrialLog, TrialRecord
+from splitbrain.search.sweep.grid import Result
 
 from .test_traffic import NIL, resp
 
@@ -21,7 +19,7 @@ def test_an_id_that_recurs_beside_several_keys_is_shared(learn):
 
     learned = learn(program)
     assert ("order", "app > redis: SET last:?", None) in learned.steps
-    assert (learned.doubts, learned.lessons) == ("", 1)
+    assert (learned.doubts, learned.surveys) == ("", 1)
 
 
 def test_an_id_that_only_the_first_key_was_seen_with_does_not_hide_a_step(learn):
@@ -58,23 +56,24 @@ def test_a_write_that_a_timer_also_sends_is_tried_by_the_best_sign(learn, of_the
 
     learned = learn(program, tick)
     assert {only for _, step, only in learned.steps if step.endswith("SADD done")} == {mark}
-    if mark == "follows-operation":
-        assert "nothing tells them apart" in learned.doubts
-    else:
-        assert learned.doubts == ""
+    for experiment in learned.experiments:
+        experiment.result = Result.OK
+    caveats = " ".join(learned.sweep.caveats(learned.experiments))
+    assert (learned.doubts, "may have struck a periodic task" in caveats) == ("", mark == "follows-operation")
 
 
 @pytest.mark.parametrize("burst", [1, 2])
-def test_a_heartbeat_that_keeps_its_beat_is_no_doubt(learn, burst):
+def test_a_heartbeat_is_listed_and_gets_no_trial(learn, burst):
     def tick(wire):
         for _ in range(burst):
             wire.ask("INCR beats")
 
     learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"), tick)
-    assert (learned.doubts, learned.lessons) == ("", 1)
+    assert (learned.doubts, learned.surveys) == ("", 1)
+    assert (learned.listed("at-rest"), learned.at("INCR beats")) == (["INCR beats"], [])
 
 
-def test_a_timers_write_that_an_operation_sends_only_after_others_is_a_doubt(learn):
+def test_a_timers_write_that_an_operation_sends_only_after_others_is_swept_there(learn):
     def program(wire, f, key):
         wire.ask(f"SET {key} {f}")
         if (wire.state.get(key), f) == ("pay", "ship"):
@@ -83,7 +82,7 @@ def test_a_timers_write_that_an_operation_sends_only_after_others_is_a_doubt(lea
         return True
 
     learned = learn(program, lambda wire: wire.ask("INCR total"), "Parcels")
-    assert "`app > redis: INCR total` may write. Both" in learned.doubts
+    assert learned.groups_of("app > redis: INCR total") == {"ship after pay"}
 
 
 def test_a_write_that_reports_no_change_is_still_tried_if_the_operation_waits_for_it(learn):
@@ -94,51 +93,12 @@ def test_a_write_that_reports_no_change_is_still_tried_if_the_operation_waits_fo
     assert ("order", "app > redis: SREM old", "follows-operation") in learned.steps
 
 
-@pytest.mark.parametrize("is_also_the_operations", [True, False])
-def test_a_bypassed_fault_went_astray_unless_only_a_timer_sends_its_request(
-    learn, monkeypatch, is_also_the_operations
-):
-    def program(wire, f, key):
-        wire.ask(f"SET {key} 1")
-        if is_also_the_operations:
-            wire.ask("INCR total")
-
-    learned = learn(program, lambda wire: wire.ask("INCR total"))
-    log = TrialLog(trials=[TrialRecord(began=0), TrialRecord(began=1, struck=1, was_bypassed=True)])
-    monkeypatch.setattr(messages, "read_trials", lambda run: log)
-    [seen] = learned.sweep.observe([one for one in learned.experiments if "INCR" in one.step], None)
-    assert (bool(seen.astray), learned.doubts) == (is_also_the_operations, "")
-
-
 def test_a_trial_is_told_how_long_its_operation_takes_and_gets_longer_at_a_second_try(learn):
     learned = learn(lambda wire, f, key: [wire.ask(f"INCR {key}") for _ in range(10)])
     first, second = learned.experiments[:2]
     second.attempts = 1
     _, usual, patient = learned.sweep.plan([first, second]).trials
-    assert 2 < usual.takes < patient.takes
-
-
-@pytest.mark.parametrize(
-    ("marks", "is_reached"), [(["request-names-key", "follows-operation"], True), ([], False)]
-)
-def test_a_fault_that_met_a_timers_message_with_its_label_did_not_reach_its_step(
-    learn, monkeypatch, marks, is_reached
-):
-    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
-    struck = Message(
-        asker="app", asked="redis", label="SET ?", node="app", sent=1, marks=marks, fault="lose-reply"
-    )
-    log = TrialLog(trials=[TrialRecord(began=0), TrialRecord(began=1, struck=1, messages=[struck])])
-    monkeypatch.setattr(messages, "read_trials", lambda run: log)
-    assert learned.sweep.observe(learned.experiments[-1:], None)[0].is_reached == is_reached
-
-
-def test_the_timer_of_a_node_that_takes_no_part_is_listed_and_is_no_doubt(learn):
-    learned = learn(
-        lambda wire, f, key: wire.ask(f"SET {key} 1"), lambda wire: wire.ask("INCR beats", peer="worker")
-    )
-    (periodic,) = (account for account in learned.books["accounts"] if account["reason"] == "periodic")
-    assert ([entry["label"] for entry in periodic["entries"]], learned.doubts) == (["INCR beats"], "")
+    assert 0.2 < usual.takes < patient.takes
 
 
 def test_a_write_that_needs_two_earlier_operations_is_swept_after_them(learn):
@@ -168,16 +128,7 @@ def test_a_write_of_the_first_operation_is_tried_on_a_new_cluster(learn):
 
     learned = learn(program)
     assert ("order, on a new cluster", "app > redis: INCR shops", None) in learned.steps
-    assert (learned.doubts, learned.lessons) == ("", 2)
-
-
-def test_a_write_that_comes_only_now_and_then_is_a_doubt(learn):
-    def program(wire, f, key):
-        if wire.calls[f] == 3:
-            wire.ask("DEL old")
-        wire.ask(f"SET {key} 1")
-
-    assert "`app > redis: DEL old` may write, and was not swept" in learn(program).doubts
+    assert (learned.doubts, learned.surveys) == ("", 1)
 
 
 @pytest.mark.parametrize(("rounds", "is_doubt"), [(20, False), (21, True)])
@@ -198,36 +149,12 @@ def test_bytes_that_no_reader_takes_are_a_doubt(learn, data, named):
     assert named in learn(program).doubts
 
 
-def test_a_message_that_is_in_no_list_or_a_step_without_a_row_unbalances_the_books(learn):
-    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
-    assert "has no row" in next(imbalances(learned.books, learned.grid[1:]))
-    learned.books["accounts"][0]["entries"][0]["count"] -= 1
-    assert "1 are in no list" in next(imbalances(learned.books, learned.grid))
-
-
 def test_one_hold_at_each_step_also_has_its_rival_on_another_key_which_is_looked_at(learn):
     learned = learn(lambda wire, f, key: wire.ask("INCR total"), faults=("hold-request", "hold-reply"))
     [apart] = [one for one in learned.experiments if one.rival == "order on another key"]
     trial = learned.sweep.plan([apart]).trials[-1]
     assert trial.operation.key != trial.rival.key
     assert {call.key for call in trial.then} == {trial.operation.key, trial.rival.key}
-
-
-@pytest.mark.parametrize("retries", [0, 1])
-def test_a_lost_reply_after_an_earlier_retry_is_tried_again_on_a_fresh_cluster(learn, monkeypatch, retries):
-    learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
-    write = {"asker": "app", "asked": "redis", "label": "SET ?", "node": "app", "sent": 1, "may_write": True}
-    lost, again = Message(**write, fault="lose-reply"), Message(**write, faults_before=1)
-    sent = [[], [lost, *[again] * retries], [lost]]
-    log = TrialLog(trials=[TrialRecord(began=at, struck=1, messages=own) for at, own in enumerate(sent)])
-    monkeypatch.setattr(messages, "read_trials", lambda run: log)
-    first, second = learned.experiments
-    assert [seen.is_tentative for seen in learned.sweep.observe([first, second], None)] == [
-        False,
-        bool(retries),
-    ]
-    second.attempts = retries
-    assert learned.sweep.may_share_a_run(first, second) == (not retries)
 
 
 @pytest.mark.parametrize("member", ["x{calls}", "all"])
@@ -238,3 +165,42 @@ def test_a_timers_write_that_an_operation_sends_twice_is_two_steps(learn, member
 
     learned = learn(program, lambda wire: wire.ask("SADD done all"))
     assert "app > redis: SADD done #2" in {step for _, step, _ in learned.steps}
+
+
+@pytest.mark.parametrize(
+    ("system", "writes", "is_doubt"), [("Shop", 1, True), ("Declaring", 0, True), ("Declaring", 1, False)]
+)
+def test_an_operation_that_always_gets_4xx_passes_only_if_it_writes_and_is_declared(
+    learn, system, writes, is_doubt
+):
+    def program(wire, f, key):
+        wire.ask(f"INCR {key}" if writes else f"GET {key}")
+        wire.status = 401
+
+    assert ("always got the status 401" in learn(program, system=system).doubts) == is_doubt
+
+
+def test_a_write_that_came_once_and_does_not_come_again_is_missed(learn):
+    def program(wire, f, key):
+        if wire.calls[f] == 20:
+            wire.ask("DEL old")
+        wire.ask(f"SET {key} 1")
+
+    learned = learn(program)
+    [seen], _ = learned.attempt(learned.at("DEL old"), lambda wire, f, key: wire.ask(f"SET {key} 1"))
+    assert not seen.is_reached
+
+
+@pytest.mark.parametrize("block", [2, 3, 4, 7])
+def test_an_operation_is_repeated_until_a_step_comes_that_only_some_calls_have(learn, block):
+    def program(wire, f, key):
+        wire.ask(f"SET order:{key} 1")
+        if wire.calls[f] % block == 1:
+            wire.ask("GET block")
+            wire.ask("SET block 1")
+
+    learned = learn(program)
+    for label in ("GET block", "SET block"):
+        observed, _ = learned.attempt(learned.at(label))
+        assert {seen.is_reached for seen in observed} == {True}
+    assert learned.doubts == ""

@@ -1,0 +1,34 @@
+"""The *shape* of a reply or a result: its text without the values.
+
+An empty poll can't be recognised by itself, since it may be `[]`, `{"messages": []}` or `none`. But it has
+the same shape each time, and a poll that found work has another.
+"""
+
+from __future__ import annotations
+
+import re
+from zlib import crc32
+
+MAX_BYTES = 1 << 16
+DIGEST_MASK = 0xFFFF
+"""A digest is stored. One this short doesn't give a reply away to someone who tries all words."""
+
+_TOKEN = re.compile(r"[\w+/=.:-]+")
+_KEPT_TOKEN = re.compile(r"(?![a-fA-F]{6})(?:[A-Z]?[a-z]{1,12}|[A-Z]{1,12})|0|-1|:")
+"""A plain word, or a number that often means "none". Any other token may differ between replies."""
+_LIST = re.compile(r'("?\?"?)(?:[, ]+\1)+')
+
+
+def shape_of(text: str) -> str:
+    """Return a text with `?` for each value or list of values."""
+    masked = _TOKEN.sub(lambda token: token[0] if _KEPT_TOKEN.fullmatch(token[0]) else "?", text)
+    return _LIST.sub(r"\1", masked)
+
+
+def digest_of_reply(summary: str, content: bytes) -> str:
+    """Return a reply's summary with a digest of its shape, such as `200:3fa9`. Binary data has a size."""
+    try:
+        shape = shape_of(content[:MAX_BYTES].decode().replace('":', '" '))
+    except UnicodeDecodeError:
+        shape = str(len(content))
+    return f"{summary}:{crc32(shape.encode()) & DIGEST_MASK:04x}"
