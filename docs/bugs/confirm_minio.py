@@ -1,4 +1,4 @@
-"""Shows three bugs of MinIO without splitbrain. Needs minio on the PATH, and botocore.
+"""Shows four bugs of MinIO without splitbrain. Needs minio on the PATH, and botocore.
 
 unshare -n sh -c 'ip link set lo up; ip address add 10.77.0.1/32 dev lo; python confirm_minio.py'
 """
@@ -54,6 +54,22 @@ def experiments():
     print(f"{counts.count(0)} of {len(counts)} listings lack a key that is only overwritten")
 
 
+def create_if_absent():
+    """Race a plain put with one that needs the key to be absent. In either order, the plain one's value stays."""
+    s3[0].create_bucket(Bucket="versioned")
+    s3[0].put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
+    for bucket in ("test", "versioned"):
+        wrong = 0
+        for number in range(40):
+            place = {"Bucket": bucket, "Key": f"race/{number}"}
+            (put := Thread(target=s3[0].put_object, kwargs={**place, "Body": b"put"})).start()
+            with suppress(ClientError):
+                s3[0].put_object(**place, Body=b"create", IfNoneMatch="*")
+            put.join()
+            wrong += s3[0].get_object(**place)["Body"].read() == b"create"
+        print(f"bucket {bucket}: the conditional put's value stayed in {wrong} of 40 races")
+
+
 def get(key):
     try:
         s3[3].get_object(Bucket="test", Key=key)["Body"].read()
@@ -103,6 +119,7 @@ with tempfile.TemporaryDirectory() as folder:
     processes = [start(server) for server in SERVERS]
     try:
         experiments()
+        create_if_absent()
         rolling_restart()
     finally:
         for process in processes:
