@@ -26,6 +26,8 @@ class Placement(ABC):
     """What remote hosts need besides the shipment."""
     left_behind: tuple[str, ...] = ()
     """What `close` could not undo, in sentences."""
+    remarks: tuple[str, ...] = ()
+    """What the inspection of a running system has to say."""
 
     def __init__(self, homes: Mapping[str, str]) -> None:
         self.homes = homes

@@ -67,7 +67,7 @@ Choices = str | Annotated[tuple[str, ...], Meta(min_length=1)]
 NUMBERS = {
     name: option.takes
     for name, option in OPTIONS.items()
-    if isinstance(option.takes, Bounds) and name != "seed"
+    if isinstance(option.takes, Bounds) and name != "seed" and not option.is_setting
 }
 """The options of a real run that an entry takes as they are. The seed is the campaign's."""
 
@@ -112,6 +112,8 @@ class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, ren
     commands: str | None = None
     load: str | None = None
     check: str | None = None
+    recovery: Annotated[float, Meta(gt=0, le=TIME.most)] | None = None
+    accept: Several = ()
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -384,7 +386,13 @@ class _Reader:
         with self._at("tests", number, "at" if entry.at else "system"):
             refuse_secrets(_several(entry.at), "A campaign file")
             commands = entry.commands and self._path.parent / entry.commands
-            short = {"at": entry.at, "commands": commands or None, "load": entry.load, "check": entry.check}
+            short: dict[str, Any] = {"at": entry.at, "commands": commands or None}
+            short |= {
+                "load": entry.load,
+                "check": entry.check,
+                "recovery": entry.recovery,
+                "accept": entry.accept,
+            }
             settings = with_settings(short)["settings"]
         return Test(
             system="",

@@ -3,19 +3,38 @@
 from __future__ import annotations
 
 import json
+from contextlib import nullcontext
+from dataclasses import asdict, dataclass, field
 
 import click
 
-from ..errors import UNKNOWN, VALID, UsageError
+from splitbrain.checkers.values import listed
+
+from ..errors import UNKNOWN, VALID, UndecidedError, UsageError
+from ..guests import leftovers
+from ..guests.hazards import hazards_in
 from ..plugins import registry
 from ..servers.adapter import Servers
-from ..servers.attached.cleaning import remove_data, remove_leftovers
+from ..servers.attached.cleaning import Removal, remove_data, remove_leftovers
 from ..servers.attached.commands import Shell, failure_of
 from ..servers.attached.settings import endpoints_of, pinned
-from ..servers.builds import AT
+from ..servers.attached.urls import endpoints_in
+from ..servers.builds import ACCEPT, AT
+from ..sql.leftovers import drop_tables_of
 from ..support.guests import remember_secrets, scrubber
 from ..support.visits import Visit, all_visits
-from .options import emit, json_option
+from .options import accept_option, emit, json_option, leftover_option
+
+HERE = "--this-environment"
+
+
+@dataclass
+class _Report:
+    """Sentences on what was `done`, on what should have been and is `left`, and on what is `kept`."""
+
+    done: list[str] = field(default_factory=list)
+    left: list[str] = field(default_factory=list)
+    kept: list[str] = field(default_factory=list)
 
 
 @click.command()
@@ -23,70 +42,126 @@ from .options import emit, json_option
 @click.option(
     "--at", "urls", multiple=True, metavar="URL", help="An endpoint, with its password. Repeatable."
 )
+@leftover_option
+@accept_option
+@click.option(
+    HERE, "is_here", is_flag=True, help="Use this terminal's variables, even if the run had others."
+)
 @click.option("--forget", is_flag=True, help="Only list what is left, and never mention it again.")
 @json_option
-def clean(system: str | None, urls: tuple[str, ...], *, forget: bool, json_output: bool) -> int:
-    """End the faults, and remove the data, that runs with --at have left when they were killed.
+def clean(
+    system: str | None,
+    urls: tuple[str, ...],
+    *,
+    names: tuple[str, ...],
+    accept: tuple[str, ...],
+    is_here: bool,
+    forget: bool,
+    json_output: bool,
+) -> int:
+    """End the faults, and remove the data, that `run --at` and `sql` have left when they were killed.
 
-    With SYSTEM and --at, also remove the data that any other run has left at those endpoints, such as one on
-    another machine. Only names that begin with splitbrain_ and twelve hexadecimal digits are touched.
+    With SYSTEM and --at, also remove what dead runs of other machines have left at those endpoints. Data
+    that is not provably ours is only listed.
     """
     if system is not None and (forget or not urls):
         raise UsageError("SYSTEM needs --at URL, and can't be combined with --forget.")
+    if system is None and (names or accept):
+        raise UsageError(f"{leftovers.OPTION} and --accept need SYSTEM and --at URL.")
+    named, report, live = leftovers.guests_named(names), _Report(), []
     for url in urls:
         remember_secrets(url)
-    done: list[str] = []
-    left: list[str] = []
-    going_on = []
+        endpoints_in(url)
     for visit in all_visits():
         if not visit.claim():
-            going_on.append(visit.guest)
+            live.append(visit.guest)
             continue
         try:
             if forget:
-                _forget(visit, done)
+                report.done += [f"Forgotten: {sentence}" for sentence in visit.what_is_left()]
+                visit.undo, visit.has_data = {}, False
             else:
-                _undo(visit, done, left)
+                _undo(visit, report, is_here=is_here)
         finally:
             visit.release()
     if system is not None:
-        _sweep(system, urls, going_on, done, left)
-    said = "\n".join([*done, *left]) or "Nothing of ours was left."
-    emit(json.dumps({"done": done, "left": left}) if json_output else said)
-    return UNKNOWN if left else VALID
+        found = registry.find("systems", system)
+        if not issubclass(found.value, Servers):
+            raise UsageError(f"{system} is no adapter of a server, so it has left nothing.")
+        settings = {**found.value.settings, **pinned({AT: " ".join(urls)})}
+        settings[ACCEPT] = ",".join(hazards_in(accept))
+        removal = remove_leftovers(
+            found.reference if found.file else system, settings, named=named, live=live
+        )
+        report.done += [f"Removed {guest}_*." for guest in removal.removed]
+        report.left += removal.failures
+        report.kept += removal.kept
+    said = "\n".join([*report.done, *report.kept, *report.left]) or "Nothing of ours was left."
+    emit(json.dumps(asdict(report)) if json_output else said)
+    return UNKNOWN if report.left else VALID
 
 
-def _forget(visit: Visit, done: list[str]) -> None:
-    done += [f"Forgotten: {sentence}" for sentence in visit.what_is_left()]
-    visit.undo, visit.has_data = {}, False
+def _undo(visit: Visit, report: _Report, *, is_here: bool) -> None:
+    doubts = {
+        fault: "" if is_here else _doubt(visit, order["command"]) for fault, order in visit.undo.items()
+    }
+    with nullcontext() if is_here or visit.surroundings is None else visit.surroundings.entered():
+        for fault, doubt in doubts.items():
+            if doubt:
+                report.left.append(
+                    f"{fault} may still be on. `{visit.undo[fault]['command']}` was not run, because "
+                    f"{doubt}, so it might reach another system. Set the variables as the run had them; or, "
+                    f"if the command is right as it is here, add {HERE}."
+                )
+            else:
+                _end_fault(visit, fault, report)
+        if visit.has_data:
+            _remove_data(visit, report)
 
 
-def _undo(visit: Visit, done: list[str], left: list[str]) -> None:
-    endpoints = {endpoint.url: endpoint for endpoint in endpoints_of(visit.settings)}
-    for fault, order in list(visit.undo.items()):
-        password = endpoints[order["environment"]["SPLITBRAIN_URL"]].password
-        shell = Shell(order["folder"], order["environment"], password, scrubber(endpoints.values()), None)
-        outcome = shell.run(order["command"], order["timeout"])
-        if outcome["code"] == 0:
-            del visit.undo[fault]
-            visit.save()
-            done.append(f"Ended {fault}: `{order['command']}`.")
-        else:
-            left.append(f"{fault} may still be on: {failure_of(order['command'], outcome)}.")
-    if not visit.has_data:
-        return
-    where = f"{visit.guest}_* at {' and '.join(endpoints)}"
-    if failures := remove_data(visit).failures:
-        left.append(f"{where} is still there. {' '.join(failures)}")
+def _doubt(visit: Visit, command: str) -> str:
+    """Return why a command may not be aimed as it was in its run, or ""."""
+    if visit.surroundings is None:
+        return "an earlier release did not record the run's variables"
+    changed = visit.surroundings.differences(command)
+    return f"the run had other values of {listed(changed)}" if changed else ""
+
+
+def _end_fault(visit: Visit, fault: str, report: _Report) -> None:
+    endpoints, order = {each.url: each for each in endpoints_of(visit.settings)}, visit.undo[fault]
+    own = endpoints.get(order["environment"]["SPLITBRAIN_URL"])
+    password = "" if own is None else own.password
+    shell = Shell(order["folder"], order["environment"], password, scrubber(endpoints.values()), None)
+    outcome = shell.run(order["command"], order["timeout"])
+    if outcome["code"] == 0:
+        del visit.undo[fault]
+        visit.save()
+        report.done.append(f"Ended {fault}: `{order['command']}`.")
     else:
-        done.append(f"Removed {where}.")
+        report.left.append(f"{fault} may still be on: {failure_of(order['command'], outcome)}.")
 
 
-def _sweep(system: str, urls: tuple[str, ...], going_on: list[str], done: list[str], left: list[str]) -> None:
-    found = registry.find("systems", system)
-    if not issubclass(found.value, Servers):
-        raise UsageError(f"{system} is no adapter of a server, so it has left nothing.")
-    settings = {**found.value.settings, **pinned({AT: " ".join(urls)})}
-    answer = remove_leftovers(found.reference if found.file else system, settings, going_on)
-    done += [f"Removed {guest}_*." for guest in answer.removed]
-    left += answer.failures
+def _remove_data(visit: Visit, report: _Report) -> None:
+    where = f"{visit.pattern} at {' and '.join(visit.endpoints)}"
+    removal = _drop_tables(visit) if visit.engine else remove_data(visit)
+    visit.was_found |= removal.was_found
+    report.kept += removal.kept
+    if removal.failures:
+        report.left.append(f"{where} is still there, as far as we know. {' '.join(removal.failures)}")
+    elif not visit.was_found:
+        report.left.append(
+            f"{where} was not found, so that may now be another database. If the data is gone, run "
+            "`splitbrain clean --forget`."
+        )
+    else:
+        visit.has_data = False
+        unchecked = f"The adapter was told to remove {where}; without `guest_names`, that can't be checked."
+        report.done.append(f"Removed {where}." if removal.is_checked else unchecked)
+    visit.save()
+
+
+def _drop_tables(visit: Visit) -> Removal:
+    try:
+        return Removal(was_found=bool(drop_tables_of(visit)))
+    except (UsageError, UndecidedError) as error:
+        return Removal(failures=[str(error)])

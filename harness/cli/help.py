@@ -106,7 +106,7 @@ TOPICS = {
         _PROJECTS,
         Topic(
             "A system that is already running",
-            "--at --begin --end --probe --commands",
+            "--at --begin --end --probe --commands --recovery --accept",
             "etcd --at http://db1:2379 --commands faults.toml",
         ),
         Topic(

@@ -120,6 +120,19 @@ store_option = click.option(
     "--store", type=PATH, default=Path("store"), help="The folder that holds the runs."
 )
 json_option = click.option("--json", "json_output", is_flag=True, help="Print one JSON object on one line.")
+accept_option = click.option(
+    "--accept",
+    multiple=True,
+    metavar="HAZARD,...",
+    help="Go ahead despite a hazard to the running system, as a refusal names it. Repeatable.",
+)
+leftover_option = click.option(
+    "--name",
+    "names",
+    multiple=True,
+    metavar="splitbrain_ID",
+    help="Also remove this data, which is not provably ours, such as an earlier release's. Repeatable.",
+)
 
 
 def _remember_verbose(context: click.Context, _parameter: click.Parameter, value: object) -> None:

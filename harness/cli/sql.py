@@ -8,13 +8,17 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import VALID, UsageError
+from ..errors import VALID, UndecidedError, UsageError
+from ..guests.hazards import hazards_in
+from ..guests.leftovers import guests_named
 from ..plugins import registry
 from ..plugins.allowed_code import OPTION, allowed_urls
 from ..report.output_files import check_writable, write_text
 from ..report.sql import render_survey, render_survey_page, render_witness_run
 from ..report.text import plural
-from ..sql.guest import is_temporary, remove_leftovers, visit
+from ..sql.files import is_temporary
+from ..sql.guest import visit
+from ..sql.leftovers import remove_leftovers
 from ..sql.survey import Column, Surveyor, expectations, level_named
 from ..sql.witnesses import Spec, read_witness, repeat, store_witness
 from ..support.guests import Endpoint
@@ -22,9 +26,11 @@ from .options import (
     COUNT,
     FILE,
     POSITIVE,
+    accept_option,
     emit,
     is_verbose,
     json_option,
+    leftover_option,
     store_option,
     time_option,
     verbose_option,
@@ -63,6 +69,8 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
 @click.option("--engine", metavar="NAME", help="Such as ./mine.py:Class [default: the URL's scheme].")
 @click.option("--html", type=FILE, help="Where to write the page [default: table.html beside the witnesses].")
 @click.option("--clean", is_flag=True, help="Only drop the tables that a killed `splitbrain sql` has left.")
+@leftover_option
+@accept_option
 @store_option
 @verbose_option
 @json_option
@@ -80,11 +88,17 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
     endpoint = Endpoint.parse(urls[0])
     replica = None if options["replica"] is None else Endpoint.parse(options["replica"])
     reference, engine = _engine(options["engine"] or endpoint.scheme.partition("+")[0])
+    accepted = hazards_in(options["accept"])
     if options["clean"]:
-        dropped = remove_leftovers(engine, endpoint)
-        said = f"Dropped {', '.join(dropped)}." if dropped else f"{endpoint} has no table of ours."
-        emit(json.dumps({"dropped": dropped}) if json_output else said)
+        dropped, kept = remove_leftovers(
+            engine, endpoint, named=guests_named(options["names"]), accepted=accepted
+        )
+        said = "\n".join([f"Dropped {', '.join(dropped)}."] * bool(dropped) + kept)
+        said = said or f"{endpoint} has no table of ours."
+        emit(json.dumps({"dropped": dropped, "kept": kept}) if json_output else said)
         return VALID
+    if options["names"]:
+        raise UsageError("--name says what to drop, so it needs --clean.")
     if replica and engine.in_a_file:
         raise UsageError(f"{engine.name} has no replicas; leave out --replica.")
     expected = expectations(engine, options["expect"])
@@ -97,12 +111,13 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
         endpoint=f"{endpoint.scheme}:" if is_temporary(engine, endpoint) else endpoint.url,
         replica=replica.url if replica else "",
         seed=options["seed"],
+        accept=accepted,
     )
     page = options["html"] or _folder(store / where.system) / "table.html"
     trials, seconds = options["trials"], options["seconds"]
     if trials is None and seconds is None:
         trials, seconds = DEFAULT_TRIALS, DEFAULT_SECONDS
-    with visit(engine, endpoint, replica) as guest:
+    with visit(engine, endpoint, replica, accepted=accepted, reference=reference) as guest:
         click.echo(f"Testing {endpoint} in the table {guest.table}.", err=True)
         surveyor = Surveyor(guest, where, store, trials or math.inf, seconds or math.inf, _tell)
         survey = surveyor.survey(levels, expected)
@@ -142,19 +157,24 @@ def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -
     spec, allowed = record.spec, {each.url: each for each in map(Endpoint.parse, allowed_urls())}
     for url in record.endpoints:
         if url not in allowed:
+            accepting = f", with --accept {','.join(spec.accept)}" if spec.accept else ""
             raise UsageError(
-                f"{directory.path} would create a table in {spec.endpoint}. If that is meant, add {OPTION}"
-                f" for each of its URLs: {record.replay_command(directory.path)}"
+                f"{directory.path} would create a table in {spec.endpoint}{accepting}. If that is meant, add"
+                f" {OPTION} for each of its URLs: {record.replay_command(directory.path)}"
             )
     _, engine = _engine(spec.engine)
     endpoint = allowed[spec.endpoint] if record.endpoints else Endpoint.parse(spec.endpoint)
     if not record.endpoints and not is_temporary(engine, endpoint):
         raise UsageError(f"{directory.path} names no database of {engine.name}.")
-    with visit(engine, endpoint, allowed.get(spec.replica)) as guest:
+    with visit(
+        engine, endpoint, allowed.get(spec.replica), accepted=spec.accept, reference=spec.engine
+    ) as guest:
         lacking = sorted({spec.level, *record.trial.needs} - {*guest.levels, *guest.kinds})
         if lacking:
             raise UsageError(f"{endpoint} doesn't support {lacking[0]}, which the witness needs.")
-        recording, _ = repeat(guest, spec.level, record.trial, record.anomaly)
+        recording, finding = repeat(guest, spec.level, record.trial, record.anomaly)
+    if finding is None and recording.deviation:
+        raise UndecidedError(f"The witness did not run in its planned order, because {recording.deviation}.")
     verdict = store_witness(store, spec, record.anomaly, recording)
     emit(json.dumps(verdict.to_json()) if json_output else render_witness_run(verdict, recording.script))
     return verdict.exit_code

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
 
+UNTRIED = "not every anomaly was tried"
 MARKS = {
     "!": "seen, although the level's definition forbids it",
     "d": "seen, and forbidden, but documented by the database's makers",
@@ -41,6 +42,8 @@ class Cell(NamedTuple):
 
 def _cell(column: Column, anomaly: str) -> Cell:
     seen = column.seen[anomaly]
+    if anomaly in column.untried:
+        return Cell("not tried", "", is_seen=False, anchor="")
     if not seen:
         mark = "*" * column.forbids(anomaly)
     elif anomaly not in column.witnesses:
@@ -72,7 +75,7 @@ def _marks(survey: Survey) -> dict[str, str]:
 
 
 def _kept(column: Column) -> str:
-    return " and ".join(column.held) or "no definition"
+    return UNTRIED if column.untried else " and ".join(column.held) or "no definition"
 
 
 def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
@@ -88,7 +91,9 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     ]
     notes = [f"{mark}{GAP}{meaning}" for mark, meaning in _marks(survey).items()]
     kept = [
-        f"{each.level}: compared with {each.definition}; {_kept(each)} held in all trials" for each in columns
+        f"{each.level}: compared with {each.definition}; "
+        + (UNTRIED if each.untried else f"{_kept(each)} held in all trials")
+        for each in columns
     ]
     every = list(_witnesses(survey))
     shown = [

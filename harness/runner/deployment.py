@@ -6,6 +6,7 @@ and the endpoints of a system that runs already. `source_of_launches` is the one
 
 from __future__ import annotations
 
+import math
 import os
 import secrets
 from dataclasses import dataclass, replace
@@ -223,6 +224,10 @@ class Roles(SteppedNodes):
         return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
 
 
+UNLIMITED_RATE = 5_000
+"""About the most operations a second that the clients of a running system can send."""
+
+
 class Attached(Roles):
     """The endpoints of a system that runs already. Nothing is launched."""
 
@@ -234,7 +239,8 @@ class Attached(Roles):
         if spec.plan.trials or len(spec.members) != sum(role.count for role in roles_of(system).values()):
             raise UsageError("A running system has a node for each --at, and can't have --nodes or trials.")
         for endpoint in endpoints_of(spec.settings) if workload.name != "load" else ():
-            if system.schemes and endpoint.scheme not in system.schemes:
+            schemes = {endpoint.scheme, endpoint.scheme.partition("+")[0]}  # as in postgresql+psycopg://
+            if system.schemes and schemes.isdisjoint(system.schemes):
                 raise UsageError(
                     f"{endpoint} is no URL of {system.name}, which begins with {'://, '.join(system.schemes)}://."
                 )
@@ -258,7 +264,13 @@ class Attached(Roles):
         assert isinstance(placement, Endpoints)
         hosts = {node: Endpoint.parse(url).host for node, url in self.spec.endpoints.items()}
         deployment = self._deployment({node: (hosts.get(node, ""), "") for node in self.spec.names})
-        deployment = replace(deployment, guest=placement.visit.guest)
+        spec = self.spec
+        deployment = replace(
+            deployment,
+            guest=placement.visit.guest,
+            clients_per_node=math.ceil(spec.concurrency / len(hosts)),
+            operations=round((spec.rate or UNLIMITED_RATE) * (spec.plan.duration + spec.plan.recovery)),
+        )
         launches: dict[str, Launch] = {
             node.name: {
                 "name": node.name,

@@ -191,6 +191,7 @@ def _perform(
         not_skipped=backend.skipper.obstacle if backend.skipper else "",
         ending=ending,
         left_behind=backend.placement.left_behind,
+        inspection=backend.placement.remarks,
         crash_points=with_hits(backend.crash_points, nemesis.status.records),
         remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),
         clock=backend.origin,

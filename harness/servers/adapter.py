@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import ClientEffect, ClientEvent, Member
 
+    from ..guests.hazards import Inspection
     from ..support.guests import Endpoint
     from .node_path import NodePath
 
@@ -40,6 +41,10 @@ LEFT = "server-left"
 """The same for a server that exited while it was no member of the cluster."""
 ADAPTERS_MISTAKE = "adapter-error"
 """The field of a history line whose error came from the adapter's own code."""
+AT_CONNECTION_LIMIT = "not sent: too many earlier calls of the adapter still wait for an answer"
+WRITES_HELD_BACK = "not sent: the server still works on an earlier write that has timed out"
+"""The errors of operations that a guest refuses, so as to hold no more connections."""
+HEARTBEAT_KEY = "alive"
 
 
 class Failed(Exception):  # noqa: N818  the field's word for this outcome
@@ -162,6 +167,8 @@ class Servers(System):
     """Seconds that a call may take: a little less than the run's operation timeout."""
     guest_prefix: str = ""
     """With `--at`, the random beginning of every key. Let the names of tables begin with it too."""
+    guest_accepts: tuple[str, ...] = ()
+    """The hazards that `--accept` names."""
     schemes: ClassVar[tuple[str, ...]] = ()
     """How the URLs of `--at` may begin, if that matters."""
 
@@ -240,11 +247,25 @@ class Servers(System):
     def add_node(self, db: Any, node: ServerNode) -> Any:
         """Add a node again, before it is started with an empty folder. It may be repeated as well."""
 
+    def inspect_as_guest(self, db: Any, inspection: Inspection) -> Any:
+        """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run."""
+
     def remove_guest(self, db: Any) -> Any:
         """With `--at`, remove all that begins with `self.guest_prefix`. Raise `Failed` on a replica."""
 
     def guest_names(self, db: Any) -> Any:
         """Return the keys or tables that begin with "splitbrain_", for `splitbrain clean`."""
+
+    def write_guest_heartbeat(self, db: Any, number: int) -> Any:
+        """Store a number that shows that the run is alive. By default `write` or `put` does."""
+        write = getattr(self, "write" if hasattr(self, "write") else "put")
+        return write(db, self.guest_prefix + HEARTBEAT_KEY, number)
+
+    def read_guest_heartbeat(self, db: Any) -> Any:
+        """Return what `write_guest_heartbeat` has stored last, or None."""
+        return getattr(self, "read" if hasattr(self, "write") else "get")(
+            db, self.guest_prefix + HEARTBEAT_KEY
+        )
 
     if TYPE_CHECKING:  # an adapter has only those that it defines. A bank's `read` also gets its accounts
 

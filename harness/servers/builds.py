@@ -31,6 +31,8 @@ COMPOSE = "server.compose"
 LOAD, CHECK, WITHOUT = PROJECT_OPTIONS = "server.load", "server.check", "server.without"
 AT, COMMANDS = "server.at", "server.commands"
 """The endpoints of a system that runs already, with blanks between them, and its faults."""
+ACCEPT, RECOVERY = "server.accept", "server.recovery"
+"""The hazards that its owner accepts, with commas between them, and the seconds that it has to recover."""
 STEPS_OF_A_FAULT = ("begin", "end", "probe")
 """`server.STEP.NAME` is one command of the fault NAME, as it was typed."""
 
@@ -42,7 +44,8 @@ def is_attached(settings: Iterable[str]) -> bool:
 
 def is_attached_setting(name: str) -> bool:
     """Return whether a setting is about a system that runs already (`attached/settings.py`)."""
-    return name in (AT, COMMANDS) or name.startswith(tuple(f"server.{step}." for step in STEPS_OF_A_FAULT))
+    of_faults = tuple(f"server.{step}." for step in STEPS_OF_A_FAULT)
+    return name in (AT, COMMANDS, ACCEPT, RECOVERY) or name.startswith(of_faults)
 
 
 def only_for_projects(setting: str, system: str) -> UsageError:

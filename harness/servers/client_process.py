@@ -6,7 +6,7 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
-    a guest says {"connected": true} while it forms, and waits for {"set_up": true} before it creates
+    a guest says {"connected": [remark]} while it forms, and waits for {"set_up": true} before it creates
     anything. It says {"refused": true} if it may not.
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
@@ -33,11 +33,15 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import Complete
 
 from ..agent.time_limits import stretched
+from ..errors import UsageError
 from ..plugins import registry
-from ..support.guests import PASSWORD, scrubber
-from .adapter import ADAPTERS_MISTAKE, Failed, Servers
+from ..support.guests import scrubber
+from .adapter import ADAPTERS_MISTAKE, Servers
 from .administration import Administrator, NotDoneError
 from .attached.confinement import confine_to_endpoints
+from .attached.connection_limit import ConnectionLimit
+from .attached.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
+from .attached.heartbeat import beat
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .role_sources import role_source
@@ -70,7 +74,7 @@ class SessionPool:
         source = role_source(registry.find("systems", deployment.reference).value, deployment.settings)
         system: Any = source.complete(deployment.settings)
         self._adapter = deployment.adapter(system)
-        self._model = deployment.model
+        self._deployment = deployment
         self._nodes = {node.name: node for node in deployment.cluster(system)}
         self._served = [self._nodes[name] for name in served]
         self._administrator = Administrator(self._adapter, self._nodes, self._served)
@@ -78,6 +82,7 @@ class SessionPool:
         self._lock = Lock()
         self._may_set_up = Event()
         self._scrub = scrubber(node.endpoint for node in self._served if node.endpoint is not None)
+        self._limits = {name: ConnectionLimit(deployment.clients_per_node) for name in served}
         if deployment.guest:
             confine_to_endpoints(self._served)
 
@@ -114,7 +119,9 @@ class SessionPool:
     def _serve(self, node: str, descriptor: int) -> None:
         call = Caller(self._adapter.timeout)
         route, preferred = self._administrator.route, self._nodes[node]
-        session = Session(self._adapter, route(preferred), call, model=self._model)
+        session = Session(self._adapter, route(preferred), call, model=self._deployment.model)
+        if self._deployment.guest:
+            session.connecting = self._limits[node].connecting
         with suppress(OSError), socket.socket(fileno=descriptor) as link, link.makefile("rb") as lines:
             link.setblocking(True)  # an adapter may have set a default timeout
             for line in lines:
@@ -138,7 +145,8 @@ class SessionPool:
         if endpoint is None:
             return session.perform(operation["f"], key, operation["value"])
         key = self._adapter.guest_prefix + key if isinstance(key, str) else key
-        result = session.perform(operation["f"], key, operation["value"])
+        with self._limits[session.node.name].counting(session, operation.get("seconds", 0.0)):
+            result = session.perform(operation["f"], key, operation["value"])
         error = self._scrub(result.error) if isinstance(result.error, str) else result.error
         return result._replace(error=error, fields={**result.fields, "endpoint": endpoint.url})
 
@@ -179,50 +187,29 @@ class SessionPool:
     def _enter_as_guest(
         self, sessions: Sequence[Session], form: str | None, ready: str | None, call: Caller
     ) -> None:
-        """Connect to each endpoint, and set up through the first that takes it.
-
-        Nothing is tried twice, since a series of wrong passwords may lock the account.
+        """Inspect each endpoint, and set up through the first that takes it.
 
         Raises:
-            NotFormedError: an endpoint is down, the password is wrong, or a right is missing.
+            NotFormedError: an endpoint is down, the password or a right is wrong, or there is a hazard.
         """
-        advice = f"Check the URL, and the password in it or in ${PASSWORD}."
-
-        def connect(session: Session) -> None:
-            session.db()
-            # A library may connect only for its first request.
-            socket.create_connection((session.node.address, session.node.port), call.timeout).close()
-
-        def set_up(first: Session) -> None:
-            others = [each for each in sessions if each is not first]
-            call(getattr(self._adapter, str(form)), [each.db() for each in (first, *others)])
-
-        for session in sessions:
-            self._on_any([session], connect, "Connecting to {} failed", advice)
-        self._say({"connected": True})
-        self._may_set_up.wait()
-        if form:
-            rights = "Name an endpoint that takes writes, and a user who may create tables or keys."
-            self._on_any(sessions, set_up, "Our data can't be created at {}", rights)
-        if ready:  # the others may be replicas that have yet to catch up
-            self._on_any(
-                sessions, lambda each: self._ask_ready(ready, each, call), "{} does not serve", advice
-            )
-
-    def _on_any(
-        self, sessions: Sequence[Session], step: Callable[[Session], None], failure: str, advice: str
-    ) -> None:
-        """Take a step on one endpoint after the other, until it passes. Raises NotFormedError otherwise."""
-        errors = []
-        for session in sessions:
-            try:
-                return step(session)
-            except Exception as error:  # noqa: BLE001  of any client library
-                errors.append((session.node.endpoint, error))
-        endpoint, cause = min(errors, key=lambda each: isinstance(each[1], Failed))  # rather than a replica's
-        self._say({"refused": True})
-        reason = error_text(cause, self._scrub).rstrip(".?")
-        raise NotFormedError(f"{failure.format(endpoint)}: {reason}. {advice}", mistake=True)
+        adapter = self._adapter
+        try:
+            self._say({"connected": inspect_endpoints(adapter, self._deployment, sessions, call)})
+            self._may_set_up.wait()
+            if form:
+                set_up(getattr(adapter, form), sessions, call)
+            if ready:  # the others may be replicas that have yet to catch up
+                on_any(
+                    sessions,
+                    lambda each: self._ask_ready(ready, each, call),
+                    "{} does not serve",
+                    LOGIN_ADVICE,
+                )
+        except UsageError as error:
+            self._say({"refused": True})
+            raise NotFormedError(str(error), mistake=True) from None
+        if type(adapter).guest_names is not Servers.guest_names:  # or `clean` can't find our data anyway
+            Thread(target=beat, args=(adapter, self._served), daemon=True).start()
 
     def _repeat(
         self, method: str, sessions: Sequence[Session], deadline: float, step: Callable[..., Any], *args: Any

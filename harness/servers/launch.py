@@ -13,7 +13,15 @@ from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from ..support.guests import Endpoint
 from .adapter import ServerNode, Servers
-from .builds import AT, describe_builds, is_attached_setting, is_build_setting, plain_container, signal_name
+from .builds import (
+    ACCEPT,
+    AT,
+    describe_builds,
+    is_attached_setting,
+    is_build_setting,
+    plain_container,
+    signal_name,
+)
 from .disk_model import DISK_SETTINGS
 from .node_path import NodePath
 from .roles import command_faults, roles_of
@@ -50,6 +58,9 @@ class Deployment:
     model: str = ""
     guest: str = ""
     """The name of our data on a system that runs already."""
+    clients_per_node: int = 1
+    operations: int = 0
+    """About how many operations the run sends."""
 
     def adapter(self, system: type[Servers]) -> Servers:
         """Return an instance that knows the run's workload and settings."""
@@ -64,6 +75,8 @@ class Deployment:
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
         if self.guest:
             adapter.guest_prefix = f"{self.guest}_"
+        if ACCEPT in self.settings:
+            adapter.guest_accepts = tuple(str(self.settings[ACCEPT]).split(","))
         return adapter
 
     def cluster(self, system: type[Servers], *, first_incarnation: bool = True) -> list[ServerNode]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import time
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from threading import Thread
 from typing import TYPE_CHECKING, Any
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable, Callable, Coroutine
     from concurrent.futures import Future
+    from contextlib import AbstractContextManager
 
     from .adapter import ServerNode, Servers
 
@@ -100,6 +101,8 @@ class Session:
         self, adapter: Servers, node: ServerNode, call: Caller, timeout: float | None = None, model: str = ""
     ) -> None:
         self.node = node
+        self.connecting: Callable[[float], AbstractContextManager[Any]] = nullcontext
+        """Surrounds each attempt to connect, given its timeout, and may refuse it with `Failed`."""
         self._model = model or adapter.workload
         self._adapter = adapter
         self._call = call
@@ -118,8 +121,13 @@ class Session:
             method = method_of(type(self._adapter), "connect", self.node.role) or usual
             connect = getattr(self._adapter, method) if method else lambda node, _timeout: node
             self._connections.adopt_thread()
-            self._db = self._call(connect, self.node, self._timeout)
+            with self.connecting(self._timeout):
+                self._db = self._call(connect, self.node, self._timeout)
         return self._db
+
+    @property
+    def is_connected(self) -> bool:
+        return self._db is not UNCONNECTED
 
     def disconnect(self) -> None:
         """Close the connection, if there is one."""

@@ -127,7 +127,7 @@ def _is_of_endpoints(system: type[System], setting: str) -> bool:
     """Return whether a setting is one of a running system. Raises UsageError if it doesn't fit the system."""
     if not can(system, ATTACHED):
         if is_attached_setting(setting):
-            raise UsageError("--begin, --end, --probe and --commands are for a running system; add --at URL.")
+            raise UsageError(f"--{setting.split('.')[1]} is for a running system; add --at URL.")
         return False
     if setting.startswith("server.") and not (is_attached_setting(setting) or setting in (LOAD, CHECK)):
         option = setting.replace("server.", "--").replace("_", "-")

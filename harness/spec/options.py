@@ -276,6 +276,25 @@ class RunKeywords(TypedDict, total=False):
         str | os.PathLike[str] | dict[str, dict[str, Any]] | None,
         Option("FILE", "A TOML file with such faults.", is_setting=True),
     ]
+    recovery: Annotated[
+        float | None,
+        Option(
+            "S",
+            "Seconds in which the running system must serve again after a fault, and its replicas catch up "
+            "[default: SYSTEM's own].",
+            TIME,
+            is_setting=True,
+        ),
+    ]
+    accept: Annotated[
+        str | Sequence[str] | None,
+        Option(
+            "HAZARD,...",
+            "Go ahead despite a hazard to the running system, as a refusal names it.",
+            repeated="--accept",
+            is_setting=True,
+        ),
+    ]
 
     # These have no flag of their own here.
     arguments: Sequence[str] | None
@@ -291,7 +310,7 @@ OPTIONS: dict[str, Option] = {
 }
 BY_FAULT = ("begin", "end", "probe")
 """These take NAME=COMMAND, and are short for `server.OPTION.NAME`."""
-OF_A_RUNNING_SYSTEM = ("at", *BY_FAULT, "commands")
+OF_A_RUNNING_SYSTEM = ("at", *BY_FAULT, "commands", "recovery", "accept")
 
 
 @dataclass(frozen=True)

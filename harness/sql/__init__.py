@@ -2,13 +2,14 @@
 
 A *trial* is two or three small transactions and the order of their turns. The steps:
 
-1. `guest` connects, creates a scratch table, and learns which levels and statements the engine has.
+1. `guest` connects, looks for hazards, creates a scratch table, and learns which levels and statements the
+   engine has. `calibration` measures how slow they are.
 2. `trials` yields systematic trials, then random ones.
 3. `stepper` sends a trial statement by statement, and records a script and a history.
 4. `survey` names the anomaly of each history (`checkers/isolation/predicates`), and counts them by level.
 5. `witnesses` shrinks the first trial of each anomaly, repeats it on a fresh table, and stores it.
 
-`engines` holds the little that differs between databases.
+`engines` holds the little that differs between databases, and `leftovers` cleans up after a SIGKILL.
 """
 
 from .engines import Engine

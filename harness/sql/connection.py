@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from concurrent.futures import Future
+import re
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from queue import SimpleQueue
 from threading import Thread
@@ -20,6 +21,10 @@ Answer: TypeAlias = "Sequence[Sequence[Any]] | int"
 """The rows that a statement returned, or else how many it changed."""
 STALL_SECONDS = 30.0
 """The longest that we wait for one answer."""
+CANCEL_SECONDS = 5.0
+"""How long a statement may take when we leave, before it is cancelled and after that."""
+ERROR_CHARACTERS = 300
+_BELOW_THE_MESSAGE = re.compile(r"\n\s*(LINE \d+|DETAIL|HINT|CONTEXT|Is the server)\b.*", re.DOTALL)
 
 
 class StatementError(Exception):
@@ -35,11 +40,13 @@ class Connection:
         Raises:
             UsageError: the driver is missing, the endpoint is down, or it refuses the login.
         """
-        self.endpoint = endpoint
+        self.endpoint, self._engine = endpoint, engine
+        self._db: Any = None
         self._queue: SimpleQueue[tuple[str | None, Future[Answer]]] = SimpleQueue()
         connected: Future[Answer] = Future()
+        self._last = connected
         Thread(
-            target=self._serve, args=(engine, connected), kwargs={"commits_each": commits_each}, daemon=True
+            target=self._serve, args=(connected,), kwargs={"commits_each": commits_each}, daemon=True
         ).start()
         try:
             self.wait(connected)
@@ -50,11 +57,38 @@ class Connection:
         """Send a statement, or None to close the connection."""
         answer: Future[Answer] = Future()
         self._queue.put((text, answer))
+        self._last = answer
         return answer
 
     def run(self, text: str) -> Answer:
         """Send a statement and wait for its answer, as `wait` does."""
         return self.wait(self.send(text))
+
+    def rows(self, query: str) -> Sequence[Sequence[Any]]:
+        """Return the rows of a query, as `run` does."""
+        answer = self.run(query)
+        return () if isinstance(answer, int) else answer
+
+    def run_or_cancel(self, text: str) -> Answer:
+        """Run a statement, and cancel it if it takes long. A commit that waits for a standby then ends."""
+        answer = self.send(text)
+        self.finish()
+        return self.wait(answer)
+
+    def finish(self) -> None:
+        """Wait a moment for the last statement, and then cancel it."""
+        if not wait([self._last], CANCEL_SECONDS).done:
+            self.cancel()
+            wait([self._last], CANCEL_SECONDS)
+
+    def cancel(self) -> None:
+        """Ask the server to end the statement under way, without waiting for that."""
+
+        def cancel() -> None:
+            with suppress(Exception):  # the connection may be closed by now
+                self._engine.cancel(self._db)
+
+        Thread(target=cancel, daemon=True).start()
 
     def wait(self, answer: Future[Answer]) -> Answer:
         """Return an answer.
@@ -88,21 +122,23 @@ class Connection:
             with suppress(StatementError):
                 self.run("ROLLBACK")  # without autocommit, the probe has begun another
 
-    def _serve(self, engine: Engine, connected: Future[Answer], *, commits_each: bool) -> None:
+    def _serve(self, connected: Future[Answer], *, commits_each: bool) -> None:
+        engine, has_committed = self._engine, False
         try:
-            db = engine.connect(self.endpoint)
+            db = self._db = engine.connect(self.endpoint)
             cursor = db.cursor()
         except Exception as error:  # noqa: BLE001  each driver has classes of its own
             connected.set_exception(self._scrubbed(error))
             return
-        commits_each = commits_each and _succeeds(db, "commit")  # some refuse it in autocommit mode
         connected.set_result(0)
         text, answer = self._queue.get()
         while text is not None:
             try:
                 result = engine.execute(db, cursor, text)
-                if commits_each:
+                if has_committed:
                     db.commit()
+                elif commits_each:  # some drivers refuse it in autocommit mode, and others before a statement
+                    has_committed = _succeeds(db, "commit")
                 answer.set_result(result)
             except Exception as error:  # noqa: BLE001  as above
                 if commits_each:
@@ -114,8 +150,17 @@ class Connection:
         answer.set_result(0)
 
     def _scrubbed(self, error: Exception) -> StatementError:
-        first, *_ = self.endpoint.scrub(error).strip().splitlines() or [type(error).__name__]
-        return StatementError(first.rstrip(".!"))
+        message = " ".join(_BELOW_THE_MESSAGE.sub("", self.endpoint.scrub(error)).split())
+        return StatementError(message[:ERROR_CHARACTERS].rstrip(".!") or type(error).__name__)
+
+
+def close_all(connections: Sequence[Connection]) -> None:
+    """Close some connections at once, since one may wait for the locks of another. Cancel what still runs."""
+    closed = {each.send(None): each for each in connections}
+    late = wait(closed, CANCEL_SECONDS / 5).not_done
+    for answer in late:
+        closed[answer].cancel()
+    wait(late, CANCEL_SECONDS)
 
 
 def _succeeds(owner: Any, method: str) -> bool:

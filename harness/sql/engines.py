@@ -7,13 +7,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
+from ..guests import mysql, postgresql
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ..guests.hazards import Ask, Inspection
     from ..support.guests import Endpoint
 
 CONNECT_SECONDS = 10
+WAL_BYTES = slice(18, 20)
+"""The bytes of an SQLite file that are 2 if it has a write-ahead log."""
 
 
 class Engine:
@@ -32,7 +36,9 @@ class Engine:
     """Its levels, weakest first, each with the definition that it is compared with."""
     begin: ClassVar[Sequence[str]] = ("START TRANSACTION ISOLATION LEVEL {level}",)
     limit_waits: ClassVar[str] = ""
-    """A statement after `begin` that limits each wait for a lock to `{milliseconds}`."""
+    """A statement after `begin` that limits each wait for a lock to `{milliseconds}` or `{seconds}`."""
+    blocked: ClassVar[Sequence[str]] = ()
+    """Queries for how many statements on `{table}` wait for a lock. The first that works is used."""
     create: ClassVar[Sequence[str]] = (
         "CREATE TABLE {table} (id int PRIMARY KEY, k int, v int)",
         "CREATE INDEX {table}_k ON {table} (k)",
@@ -59,6 +65,29 @@ class Engine:
         cursor.execute(statement)
         return list(cursor.fetchall()) if cursor.description else int(cursor.rowcount)
 
+    def cancel(self, db: Any) -> None:
+        """End the statement that another thread waits for, if the driver can."""
+        for method in ("cancel_safe", "cancel", "interrupt"):
+            if hasattr(db, method):
+                getattr(db, method)()
+                return
+
+    def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
+        """Look for hazards before the first write. Return `create`, or a variant that avoids them."""
+        del ask, inspection
+        return self.create
+
+    def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
+        """Note a hazard if this is a replica that would take our writes. `--clean` asks that too."""
+
+    def can_stand_in(self, file: Path) -> bool:
+        """Return whether a new file behaves like this one, so that its owner need not meet our locks."""
+        del file
+        return False
+
+    def make_stand_in(self, file: Path, stand_in: Path) -> None:
+        """Give a new file those settings of the owner's that matter to isolation."""
+
 
 def _driver(module: str, package: str) -> Any:
     try:
@@ -74,22 +103,19 @@ class PostgreSQL(Engine):
     levels: ClassVar = {name: level for name, level in Engine.levels.items() if name != "READ UNCOMMITTED"}
     begin = ("BEGIN ISOLATION LEVEL {level}",)
     limit_waits = "SET LOCAL lock_timeout = {milliseconds}"
+    blocked = (
+        """SELECT count(*) FROM pg_stat_activity
+           WHERE CASE WHEN strpos(query, '{table}') > 0 THEN cardinality(pg_blocking_pids(pid)) > 0 END""",
+    )
     tables = f"{Engine.tables} WHERE table_schema = current_schema()"
     documented: ClassVar = {"REPEATABLE READ": ("key-reinserted", "key-twice")}
 
     def connect(self, endpoint: Endpoint) -> Any:
-        given = {
-            "host": endpoint.host,
-            "port": endpoint.port,
-            "user": endpoint.user,
-            "dbname": endpoint.database,
-        }
-        given |= {"password": endpoint.password, "connect_timeout": CONNECT_SECONDS, **endpoint.options}
-        options = {name: value for name, value in given.items() if value}
-        # A pooler may give each transaction another session, which lacks our prepared statements.
-        return _driver("psycopg", "'psycopg[binary]'").connect(
-            **options, autocommit=True, prepare_threshold=None
-        )
+        return postgresql.connect(_driver("psycopg", "'psycopg[binary]'"), endpoint, CONNECT_SECONDS)
+
+    def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
+        kind = "UNLOGGED TABLE" if postgresql.inspect(ask, inspection) else "TABLE"
+        return [each.replace("CREATE TABLE", f"CREATE {kind}") for each in self.create]
 
 
 class MySQL(Engine):
@@ -97,21 +123,31 @@ class MySQL(Engine):
 
     name = "mysql"
     begin = ("SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN")
-    limit_waits = "SET SESSION innodb_lock_wait_timeout = 2"  # whole seconds, but deadlocks are found at once
+    limit_waits = "SET SESSION innodb_lock_wait_timeout = {seconds}"
+    # The tables that name the waiters need a right, or are refreshed only ten times a second.
+    blocked = tuple(
+        f"""SELECT LEAST(count(*), (SELECT variable_value + 0 FROM {schema}.global_status
+                                    WHERE variable_name = 'INNODB_ROW_LOCK_CURRENT_WAITS'))
+            FROM information_schema.processlist
+            WHERE id <> CONNECTION_ID() AND LOCATE('{{table}}', info) > 0"""
+        for schema in ("information_schema", "performance_schema")
+    )
     tables = "SHOW TABLES"
 
     def connect(self, endpoint: Endpoint) -> Any:
-        flags = {"true": True, "false": False}
-        options = {name: flags.get(value.lower(), value) for name, value in endpoint.options.items()}
-        return _driver("pymysql", "PyMySQL").connect(
-            host=endpoint.host or None, port=endpoint.port or 0, user=endpoint.user or None,
-            password=endpoint.password.encode(), database=endpoint.database or None, autocommit=True,
-            connect_timeout=CONNECT_SECONDS, **options,
-        )  # fmt: skip
+        usual, fixed = {"connect_timeout": CONNECT_SECONDS}, {"autocommit": True}
+        return mysql.connect(_driver("pymysql", "PyMySQL"), endpoint, usual=usual, fixed=fixed)
+
+    def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
+        mysql.inspect(ask, inspection)
+        return self.create
+
+    def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
+        mysql.inspect_role(ask, inspection)
 
 
 class SQLite(Engine):
-    """SQLite. A new file gets a write-ahead log, and an existing one keeps its journal mode."""
+    """SQLite. A new file gets a write-ahead log, and a stand-in the journal mode of the owner's file."""
 
     name = "sqlite"
     levels: ClassVar = {"SERIALIZABLE": "serializable"}
@@ -127,6 +163,14 @@ class SQLite(Engine):
             db.execute("PRAGMA synchronous = normal")  # safe with this journal, and only for this connection
         return db
 
+    def can_stand_in(self, file: Path) -> bool:
+        header = _header(file)
+        return not header or header.startswith(b"SQLite format 3\0")
+
+    def make_stand_in(self, file: Path, stand_in: Path) -> None:
+        if _header(file)[WAL_BYTES] != b"\2\2":
+            stand_in.touch()  # which keeps `connect` from giving it a write-ahead log
+
 
 class DuckDB(Engine):
     """DuckDB, whose one level is documented as snapshot isolation."""
@@ -141,3 +185,15 @@ class DuckDB(Engine):
         return _driver("duckdb", "duckdb").connect(
             endpoint.path, config={"autoinstall_known_extensions": False}
         )
+
+    def can_stand_in(self, file: Path) -> bool:
+        return _header(file)[8:12] == b"DUCK"
+
+
+def _header(file: Path) -> bytes:
+    """Return the first bytes of a database's file, which takes no lock."""
+    try:
+        with file.open("rb") as opened:
+            return opened.read(100)
+    except OSError as error:
+        raise UsageError(f"Can't open {file}: {error.strerror}.") from None

@@ -6,28 +6,33 @@ and are dropped however the stay ends. Nothing else is created or set beyond our
 
 from __future__ import annotations
 
+import math
+import signal
 import time
-from concurrent.futures import wait
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import replace
 from itertools import count
-from pathlib import Path
-from tempfile import TemporaryDirectory
+from threading import current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from ..errors import UndecidedError, UsageError
-from ..support.guests import is_guest_name, new_guest_name
-from .connection import Connection, StatementError
-from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, Statement, Where, fill, probe
+from ..guests.hazards import Inspection
+from ..support.guests import new_guest_name
+from ..support.visits import Visit
+from .blocking import Blocking
+from .calibration import calibrate
+from .connection import Connection, StatementError, close_all
+from .files import is_temporary, located
+from .statements import FINAL_READS, INITIAL, SAMPLES, SAVEPOINT, UNDO, Statement, fill, probe
 from .trials import MAX_TRANSACTIONS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from ..support.guests import Endpoint
     from .engines import Engine
 
-CLOSE_SECONDS = 5.0
+MIN_LOCK_SECONDS = 2
+"""For an engine that limits lock waits in whole seconds. MySQL finds deadlocks at once."""
 REPLICA_SECONDS = 10.0
 """How long a replica may take to show the rows of a new trial."""
 
@@ -38,12 +43,11 @@ class Side:
     def __init__(self, engine: Engine, endpoint: Endpoint, stack: ExitStack) -> None:
         self.engine, self.endpoint = engine, endpoint
         self.admin = Connection(engine, endpoint, commits_each=True)
-        stack.callback(lambda: wait([self.admin.send(None)], CLOSE_SECONDS))
+        stack.callback(lambda: close_all([self.admin]))
         self.sessions: list[Connection] = []
 
     def open_sessions(self, stack: ExitStack) -> None:
-        # All are closed at once, since one may wait for the locks of another.
-        stack.callback(lambda: wait([each.send(None) for each in self.sessions], CLOSE_SECONDS))
+        stack.callback(close_all, self.sessions)
         for _ in range(MAX_TRANSACTIONS):
             self.sessions.append(Connection(self.engine, self.endpoint))
 
@@ -65,25 +69,47 @@ class Side:
 class Guest:
     """The state of one stay. `visit` makes it."""
 
-    def __init__(self, primary: Side, replica: Side | None) -> None:
+    def __init__(self, table: str, primary: Side, replica: Side | None) -> None:
         self.engine, self.primary, self.replica = primary.engine, primary, replica
-        self.table = new_guest_name()
+        self.table = table
         self.levels: dict[str, str] = {}
         """The levels that work, each with the one that transactions on the replica get instead."""
         self.kinds: set[str] = set()
         """The kinds of statements that work, and "savepoint"."""
         self.upsert = ""
-        self.limit_waits = ""
-        self.round_trip = 0.0
+        self.blocking = Blocking(primary.admin)
+        self.most_open = MAX_TRANSACTIONS
+        """How many transactions can be open at a time."""
         self.remarks: list[str] = []
+        self._limits_waits = False
+        self._create = self.engine.create
         self._tables: list[str] = []
         self._numbers = count(2)
+
+    def inspect(self, accepted: Collection[str]) -> None:
+        """Look for hazards, before the first write. Raises UsageError."""
+        engine, ask = self.engine, self.primary.admin.rows
+        inspection = Inspection(
+            self.primary.endpoint,
+            connections=MAX_TRANSACTIONS + 1,
+            tests_durability=self.replica is not None,
+            accepted=accepted,
+        )
+        engine.inspect_role(ask, inspection)
+        self._create = engine.inspect(ask, inspection)
+        self.remarks += inspection.conclude()
+
+    def limit_waits(self, seconds: float) -> list[str]:
+        """Return the statement that limits a transaction's waits for locks, if the engine has one."""
+        whole = max(MIN_LOCK_SECONDS, math.ceil(seconds))
+        statement = self.engine.limit_waits.format(milliseconds=round(1000 * seconds), seconds=whole)
+        return [statement] if self._limits_waits else []
 
     def create(self, table: str) -> None:
         """Create a table with the initial rows."""
         self._tables.append(table)  # first, since we may be interrupted while it is made
         try:
-            for each in self.engine.create:
+            for each in self._create:
                 self.primary.admin.run(each.format(table=table))
         except StatementError as error:
             raise UsageError(f"Can't create a scratch table in {self.primary.endpoint}: {error}.") from None
@@ -107,7 +133,8 @@ class Guest:
     def _replace_rows(self, table: str, inserts: Sequence[str]) -> None:
         try:
             for each in (Statement("delete").sql(table), *inserts):
-                self.primary.admin.run(each)
+                with self.blocking.timing():
+                    self.primary.admin.run(each)
         except StatementError as error:
             raise UndecidedError(
                 f"Can't fill the scratch table in {self.primary.endpoint}: {error}."
@@ -153,12 +180,6 @@ class Guest:
                 "All must reach the same database."
             )
         self._learn_statements(working[-1])
-        times = []
-        for _ in range(5):
-            began = time.monotonic()
-            primary.admin.run(read)
-            times.append(time.monotonic() - began)
-        self.round_trip = sorted(times)[2]
 
     def _on_replica(self, level: str, working: Sequence[str]) -> str:
         """Return the strongest level up to this one that the replica offers."""
@@ -179,19 +200,12 @@ class Guest:
         def refusal(*statements: str) -> str:
             return self.primary.refusal(level, self.table, statements)
 
-        one, table = Where("id", 1, 1), self.table
-        upserts = {
-            each: refusal(Statement("upsert", one, 11).sql(table, each)) for each in self.engine.upserts
-        }
+        table = self.table
+        upserts = {each: refusal(SAMPLES["upsert"].sql(table, each)) for each in self.engine.upserts}
         self.upsert = next((each for each, why in upserts.items() if not why), "")
-        samples = [
-            Statement("lock", one),
-            Statement("count"),
-            Statement("update", one, 11),
-            Statement("delete", one),
-        ]
-        samples += [Statement("select"), Statement("insert", Where("id", 2, 2), 21)]
-        refusals: dict[str, str] = {each.kind: refusal(each.sql(table)) for each in samples}
+        refusals: dict[str, str] = {
+            kind: refusal(each.sql(table)) for kind, each in SAMPLES.items() if kind != "upsert"
+        }
         refusals["upsert"] = "" if self.upsert else next(iter(upserts.values()), "the engine has none")
         refusals["savepoint"] = refusal(SAVEPOINT, UNDO)
         for needed in ("update", "insert", "delete"):
@@ -205,8 +219,8 @@ class Guest:
             if why
         ]
         if self.engine.limit_waits:
-            why = refusal(self.engine.limit_waits.format(milliseconds=1000))
-            self.limit_waits = "" if why else self.engine.limit_waits
+            why = refusal(self.engine.limit_waits.format(milliseconds=1000, seconds=MIN_LOCK_SECONDS))
+            self._limits_waits = not why
             self.remarks += [f"Waits for locks are not limited: {why}."] if why else []
 
     def drop_tables(self) -> None:
@@ -215,91 +229,96 @@ class Guest:
         Raises:
             UndecidedError: one is left.
         """
-        for table in self._tables[::-1]:
+        try:
             try:
-                try:
+                self.primary.admin.finish()  # after an interrupt or a stall, a statement may be under way
+                for table in self._tables[::-1]:
                     self._drop(table)
-                except (StatementError, UndecidedError):
-                    self.primary.admin.send(None)
-                    self.primary.admin = Connection(self.engine, self.primary.endpoint, commits_each=True)
-                    if self._exists(table):
-                        self._drop(table)
-            except (StatementError, UndecidedError, UsageError) as error:
-                raise UndecidedError(
-                    f"The table {table} may be left in {self.primary.endpoint} "
-                    f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
-                ) from None
+            except (StatementError, UndecidedError):
+                close_all([self.primary.admin])
+                self.primary.admin = Connection(self.engine, self.primary.endpoint, commits_each=True)
+                for table in filter(self._exists, self._tables[::-1]):
+                    self._drop(table)
+        except (StatementError, UndecidedError, UsageError) as error:
+            raise UndecidedError(
+                f"The table {self.table} may be left in {self.primary.endpoint} "
+                f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
+            ) from None
+
+    def _drop(self, table: str) -> None:
+        self.primary.admin.run_or_cancel(f"DROP TABLE {table}")
+        self._tables.remove(table)
 
     def _exists(self, table: str) -> bool:
+        admin = self.primary.admin
+        with suppress(StatementError):  # an engine of one's own need not be able to list its tables
+            return any(str(name).lower() == table for name, *_ in admin.rows(self.engine.tables))
         try:
-            self.primary.admin.run(probe(table))
+            admin.run(probe(table))
         except StatementError:
             return False
         return True
 
-    def _drop(self, table: str) -> None:
-        self.primary.admin.run(f"DROP TABLE {table}")
-        self._tables.remove(table)
-
 
 @contextmanager
-def visit(engine: Engine, endpoint: Endpoint, replica: Endpoint | None = None) -> Iterator[Guest]:
-    """Connect and create the scratch table for the time of a block.
+def visit(
+    engine: Engine,
+    endpoint: Endpoint,
+    replica: Endpoint | None = None,
+    *,
+    accepted: Collection[str] = (),
+    reference: str = "",
+) -> Iterator[Guest]:
+    """Connect, inspect the database, and create the scratch table for the time of a block.
+
+    `accepted` names hazards. With the engine's `reference`, `splitbrain clean` can finish after a SIGKILL.
 
     Raises:
-        UsageError: an endpoint is down, refuses the login, or lacks a right.
+        UsageError: an endpoint is down, refuses the login, lacks a right, or has a hazard.
         UndecidedError: it fails later.
     """
+    record = Visit(new_guest_name(), "", [endpoint.url], {"accept": list(accepted)}, engine=reference)
     with ExitStack() as stack:
-        primary = Side(engine, stack.enter_context(_located(engine, endpoint)), stack)
-        guest = Guest(primary, None if replica is None else Side(engine, replica, stack))
-        stack.callback(guest.drop_tables)
+        stack.enter_context(_hangup_as_interrupt())
+        stack.callback(record.release)
+        primary = Side(engine, stack.enter_context(located(engine, endpoint, record.guest)), stack)
+        guest = Guest(record.guest, primary, None if replica is None else Side(engine, replica, stack))
+        guest.inspect(accepted)
+        if reference and not is_temporary(engine, endpoint):
+            with suppress(OSError, RuntimeError):  # `--clean` finds the tables without a record, too
+                record.claim()
+                record.has_data = True
+                record.save()
+
+        @stack.callback
+        def leave() -> None:
+            guest.drop_tables()
+            record.has_data = False
+
         for side in filter(None, (primary, guest.replica)):
             side.open_sessions(stack)
         try:
             guest.create(guest.table)
             guest.learn()
+            calibrate(guest)
             yield guest
         except StatementError as error:
             raise UndecidedError(f"A statement on the scratch table in {endpoint} failed: {error}.") from None
 
 
-def is_temporary(engine: Engine, endpoint: Endpoint) -> bool:
-    """Return whether a URL names no database, but asks for a new one, as `sqlite:` does."""
-    return engine.in_a_file and not endpoint.host and endpoint.path.lstrip("/") in ("", ":memory:")
-
-
 @contextmanager
-def _located(engine: Engine, endpoint: Endpoint) -> Iterator[Endpoint]:
-    """Give an endpoint that is a file its path. A file that doesn't exist is made in a temporary folder."""
-    file = Path(endpoint.host + endpoint.path)
-    if not engine.in_a_file:
-        yield endpoint
-    elif not is_temporary(engine, endpoint) and file.exists():
-        yield replace(endpoint, path=str(file))
-    elif is_temporary(engine, endpoint) or file.parent.is_dir():
-        with TemporaryDirectory(
-            prefix="splitbrain-", dir=None if is_temporary(engine, endpoint) else file.parent
-        ) as folder:
-            yield replace(endpoint, path=str(Path(folder, "scratch.db")))
-    else:
-        raise UsageError(f"Can't open {endpoint}: the folder {file.parent} does not exist.")
+def _hangup_as_interrupt() -> Iterator[None]:
+    """Let a closed terminal end the block as Ctrl-C does. A second SIGHUP would cut the cleaning short."""
 
+    def interrupt(_signal: int, _frame: object) -> None:
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        raise KeyboardInterrupt
 
-def remove_leftovers(engine: Engine, endpoint: Endpoint) -> list[str]:
-    """Drop the tables that a killed command has left, and return their names.
-
-    Raises:
-        UsageError: the endpoint can't be reached, or refuses.
-    """
-    with ExitStack() as stack:
-        admin = Side(engine, stack.enter_context(_located(engine, endpoint)), stack).admin
-        try:
-            listed = admin.run(engine.tables)
-            assert not isinstance(listed, int)
-            ours = sorted({name for name, *_ in listed if is_guest_name(name.lower())})
-            for table in ours:
-                admin.run(f"DROP TABLE {table}")
-        except StatementError as error:
-            raise UsageError(f"Can't remove our tables from {endpoint}: {error}.") from None
-    return ours
+    if current_thread() is not main_thread() or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
+        yield  # as under nohup
+        return
+    signal.signal(signal.SIGHUP, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)

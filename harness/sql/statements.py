@@ -96,6 +96,19 @@ class Statement(Struct, frozen=True, omit_defaults=True):
 
 FINAL_READS = (Statement("select"), Statement("select", Where("k", 1, 3)))
 """What is read after a trial: the table, and its index."""
+SAMPLES = {
+    each.kind: each
+    for each in (
+        Statement("select"),
+        Statement("lock", Where("id", 1, 1)),
+        Statement("count"),
+        Statement("update", Where("id", 1, 1), 11),
+        Statement("upsert", Where("id", 1, 1), 12),
+        Statement("delete", Where("id", 1, 1)),
+        Statement("insert", Where("id", 2, 2), 21),
+    )
+}
+"""A statement of each kind. Each works on the initial rows, alone or after those before it."""
 
 
 def fill(table: str, rows: Mapping[int, int] = INITIAL) -> list[str]:

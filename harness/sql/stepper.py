@@ -1,13 +1,21 @@
 """Sends the statements of one trial in the order of its turns, and records what happened.
 
-A statement that is not answered within a short time counts as blocked, and its transaction loses its turns
-until the answer comes. Mistaking a slow statement for a blocked one changes the interleaving, but never the
-verdict: that rests only on the results.
+A transaction whose statement is blocked (`blocking.py`) loses its turns until the answer comes. A trial ran
+*as planned* unless something other than its own locks changed its order:
+
+    a statement that was taken for blocked was answered, although no lock had just been released,
+    a statement or a BEGIN got no answer, although no lock held it up, as behind a full pool of connections,
+    a wait for a lock timed out, although its holder could have gone on, or
+    a reader began on a replica that lacked the commits before it.
+
+An anomaly counts in any trial, since it rests only on the results. Its absence counts only in one that ran as
+planned.
 """
 
 from __future__ import annotations
 
 import re
+import time
 from collections import deque
 from concurrent.futures import FIRST_COMPLETED, wait
 from dataclasses import dataclass, field
@@ -18,6 +26,7 @@ from msgspec import Struct
 from splitbrain.histories import build_history
 
 from .connection import STALL_SECONDS, StatementError
+from .guest import REPLICA_SECONDS
 from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, fill, probe
 
 if TYPE_CHECKING:
@@ -37,11 +46,14 @@ REFUSED_COMMIT = re.compile(
     r"serializ|deadlock|conflict|constraint|is locked|restart(ing)? transaction", re.IGNORECASE
 )
 """Errors after which a commit has surely failed. After any other, it may have succeeded."""
-MIN_PATIENCE_SECONDS, CAREFUL_PATIENCE_SECONDS, CONTROL_SECONDS = 0.01, 0.15, 0.25
-"""How long an answer may take before its statement counts as blocked: in a survey, for a witness, and for the
-statements that begin and end a transaction."""
+TIMED_OUT = re.compile(r"time[- ]?out|timed out", re.IGNORECASE)
+CONFLICT = re.compile(r"serializ|deadlock|conflict|restart(ing)? transaction", re.IGNORECASE)
+CONTROL_SECONDS = 0.25
+"""The least time for the statements that begin and end a transaction, before they count as blocked."""
+LOCK_WAIT_FACTOR = 8
+"""A wait for a lock lasts this many times the patience, in which its holder can take all its turns."""
 REPLICA_LAG_SECONDS = 0.25
-"""How long a reader on the replica waits for the commits before its first turn."""
+"""How long a reader on the replica waits for the commits before its first turn, unless the run is careful."""
 
 
 class Line(Struct, frozen=True, omit_defaults=True):
@@ -67,6 +79,8 @@ class Recording(NamedTuple):
     trial: Schedule
     script: Script
     entries: list[dict[str, Any]]
+    deviation: str = ""
+    """Why it did not run as planned, as a clause."""
 
     @property
     def history(self) -> History:
@@ -84,6 +98,7 @@ class _Send(NamedTuple):
     statement: Statement | None = None
     ends_turn: bool = False
     is_shown: bool = True
+    begins: bool = False
 
 
 @dataclass
@@ -94,6 +109,9 @@ class _Transaction:
     on_replica: bool
     todo: deque[_Send]
     blocked: tuple[_Send, Future[Answer]] | None = None
+    sent_at: float = 0.0
+    releases_seen: int = 0
+    """How often locks had been released when it was blocked."""
     invocation: dict[str, Any] | None = None
     results: list[list[Any]] = field(default_factory=list)
 
@@ -117,9 +135,11 @@ def step_through(
 class _Stepper:
     def __init__(self, guest: Guest, level: str, trial: Schedule, table: str, *, careful: bool) -> None:
         self._guest, self._trial, self._table = guest, trial, table
-        self._patience = max(
-            CAREFUL_PATIENCE_SECONDS if careful else MIN_PATIENCE_SECONDS, 4 * guest.round_trip
-        )
+        self._patience = guest.blocking.patience(careful=careful)
+        self._replica_seconds = REPLICA_SECONDS if careful else max(REPLICA_LAG_SECONDS, self._patience)
+        self._releases: list[float] = []
+        """When a transaction gave up locks."""
+        self._is_deadlocked, self._deviation = False, ""
         self._lines: list[Line] = []
         self._entries: list[dict[str, Any]] = []
         self._transactions = []
@@ -132,10 +152,9 @@ class _Stepper:
             )
 
     def _sends(self, program: Program, begin: list[str]) -> Iterator[_Send]:
-        yield from map(_Send, begin)
-        if self._guest.limit_waits:  # long enough for the holder of the lock to take all its turns
-            milliseconds = round(8000 * self._patience)
-            yield _Send(self._guest.limit_waits.format(milliseconds=milliseconds), is_shown=False)
+        yield from (_Send(sql, begins=True) for sql in begin)
+        for sql in self._guest.limit_waits(LOCK_WAIT_FACTOR * self._patience):
+            yield _Send(sql, is_shown=False, begins=True)
         for each in program.statements:
             own = _Send(each.sql(self._table, self._guest.upsert), each, ends_turn=not each.undone)
             yield from (_Send(SAVEPOINT), own, _Send(UNDO, ends_turn=True)) if each.undone else (own,)
@@ -154,7 +173,9 @@ class _Stepper:
             elif ready:
                 turns.remove(ready)
                 self._take_turn(ready)
-            elif not wait(blocked, STALL_SECONDS, FIRST_COMPLETED).done:
+            elif wait(blocked, STALL_SECONDS, FIRST_COMPLETED).done:
+                self._is_deadlocked = len(blocked) > 1
+            else:
                 raise next(iter(blocked.values())).connection.stalled()
         afterwards = self._read_finally(observer)
         script = Script(
@@ -168,29 +189,33 @@ class _Stepper:
             lines=tuple(self._lines),
             afterwards=(*afterwards, Line(0, f"DROP TABLE {SHOWN_TABLE}")),
         )
-        return Recording(self._trial, script, self._entries)
+        return Recording(self._trial, script, self._entries, self._deviation)
 
     def _take_turn(self, own: _Transaction) -> None:
         """Send the statements of one turn, or the rest of one that was blocked."""
         if own.invocation is None:
-            if own.on_replica:
-                self._guest.await_replica(self._table, REPLICA_LAG_SECONDS)
+            if own.on_replica and not self._guest.await_replica(self._table, self._replica_seconds):
+                self._upset("the replica lagged")
             own.invocation = self._log(own.number, "invoke", "txn", [])
         while own.todo or own.blocked:
             resumes = own.blocked is not None
             send, answer = own.blocked or self._send(own)
             own.blocked = None
             if not answer.done():
-                own.blocked = send, answer
+                own.blocked, own.releases_seen = (send, answer), len(self._releases)
                 self._show(own, send, "blocks")
+                if send.begins and not self._guest.engine.in_a_file:
+                    self._upset("a transaction could not begin while another was open")
                 return
+            self._check_answer(own, answer, resumes=resumes)
             comment = self._take_answer(own, send, answer)
             if resumes:
                 self._lines.append(Line(own.number, comment=f"goes on{comment and ': '}{comment}"))
             else:
                 self._show(own, send, comment)
-            if not own.todo:  # its locks are free, so others may wake
-                wait([each.blocked[1] for each in self._transactions if each.blocked], self._patience)
+            if not own.todo or send.sql == UNDO:  # its locks are free, so others may wake
+                self._releases.append(time.monotonic())
+                self._await(self._blocked_answers(), self._patience)
             if send.ends_turn:
                 return
 
@@ -198,12 +223,49 @@ class _Stepper:
         send = own.todo.popleft()
         if send.statement and own.invocation:
             own.invocation["value"].append(send.statement.action())
-        answer = own.connection.send(send.sql)
+        answer, own.sent_at = own.connection.send(send.sql), time.monotonic()
         if not any(each.is_open for each in self._transactions if each is not own):
-            wait([answer], STALL_SECONDS)
+            if not wait([answer], STALL_SECONDS).done:
+                raise own.connection.stalled()
         else:
-            wait([answer], self._patience if send.statement else max(self._patience, CONTROL_SECONDS))
+            self._await([answer], self._patience if send.statement else max(self._patience, CONTROL_SECONDS))
         return send, answer
+
+    def _blocked_answers(self) -> list[Future[Answer]]:
+        return [each.blocked[1] for each in self._transactions if each.blocked]
+
+    def _await(self, answers: list[Future[Answer]], patience: float) -> None:
+        """Wait until each of some statements is answered, or counts as blocked."""
+        blocking = self._guest.blocking
+        if not blocking.query:
+            wait(answers, patience)
+        elif wait(answers, blocking.pause).not_done and not blocking.confirm(
+            {*answers, *self._blocked_answers()}, self._table, patience
+        ):
+            self._upset("a statement got no answer, although it waited for no lock")
+
+    def _check_answer(self, own: _Transaction, answer: Future[Answer], *, resumes: bool) -> None:
+        """Note if an answer shows that the trial has left its plan."""
+        error = str(answer.exception() or "")
+        if error and self._is_deadlocked:
+            self._is_deadlocked = False  # any way to end a deadlock will do
+        elif TIMED_OUT.search(error):
+            self._upset("a statement timed out before the other transactions had had their turns")
+        elif resumes and not CONFLICT.search(error) and not self._was_released(own):
+            self._guest.blocking.note(time.monotonic() - own.sent_at)
+            self._upset("a statement was so slow that other transactions overtook it")
+
+    def _was_released(self, own: _Transaction) -> bool:
+        """Return whether a blocked statement was answered soon after another transaction gave up locks."""
+        if releases := self._releases[own.releases_seen :]:
+            # Unless the server has called it blocked, an answer much later shows that it was only slow.
+            is_prompt = time.monotonic() - releases[-1] < max(2 * self._patience, CONTROL_SECONDS)
+            return is_prompt or bool(self._guest.blocking.query)
+        # The victim of a deadlock may hear of it a moment after the other has got its locks.
+        return any(each.exception() for each in wait(self._blocked_answers(), self._patience).done)
+
+    def _upset(self, why: str) -> None:
+        self._deviation = self._deviation or why
 
     def _take_answer(self, own: _Transaction, send: _Send, answer: Future[Answer]) -> str:
         """Record an answer, and return it in words. After an error the transaction is rolled back."""

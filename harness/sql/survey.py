@@ -20,7 +20,7 @@ from ..errors import UsageError, meant
 from ..verdict import conclude
 from .scripts import as_text
 from .stepper import step_through
-from .trials import shapes, trials
+from .trials import ANOMALY_OF_SHAPE, Schedule, shapes, trials
 from .witnesses import ATTEMPTS, DEFINITIONS, Finding, Spec, finding_of, store_witness, witness_of
 
 if TYPE_CHECKING:
@@ -59,7 +59,12 @@ class Column:
     """Whether the verdict is about it."""
     required: int
     """How many trials it takes to try each known shape once."""
+    shapes_left: set[Schedule]
+    """The known shapes that have not run as planned."""
     trials: int = 0
+    """Those that ran as planned, or showed an anomaly."""
+    deviation: str = ""
+    """Why the last trial that doesn't count left its plan."""
     contended: int = 0
     """The trials in which two transactions committed."""
     seen: Counter[str] = field(default_factory=Counter)
@@ -75,9 +80,18 @@ class Column:
         return anomaly in self.forbidden or not implied(self.definition).isdisjoint(weakest)
 
     @property
+    def untried(self) -> list[str]:
+        """The anomalies that were not seen, and of which a known shape has not run as planned."""
+        left = {ANOMALY_OF_SHAPE[each] for each in self.shapes_left}
+        return [each for each in POSSIBLE if not self.seen[each] and (each in left or not self.trials)]
+
+    @property
     def held(self) -> list[str]:
-        """The strongest definitions that no trial broke."""
-        kept = [each for each in DEFINITIONS if each not in self.broken]
+        """The strongest definitions that no trial broke, and whose anomalies were all tried."""
+        untested = {level for each in self.untried for level in ANOMALIES[each].forbidden_from}
+        kept = [
+            each for each in DEFINITIONS if each not in self.broken and untested.isdisjoint(implied(each))
+        ]
         return [each for each in kept if not any(each in implied(other) - {other} for other in kept)]
 
     def result(self) -> CheckResult:
@@ -100,7 +114,14 @@ class Column:
                 f"{self.level} violated {self.definition} in a trial, by {in_words(bad[0])}, but that did not"
                 " repeat on a fresh table.",
             )
-        if self.trials < self.required:
+        if self.untried and self.deviation:
+            names = listed([in_words(each) for each in self.untried]) if self.trials else "any anomaly"
+            return result(
+                "unknown",
+                f"{self.level} was not tried for {names}: the trials did not run in their planned order,"
+                f" because {self.deviation}.",
+            )
+        if self.untried:
             return result(
                 "unknown",
                 f"{self.level} had only {self.trials} trials, and it takes {self.required} to try the"
@@ -117,6 +138,7 @@ class Column:
             witness = self.witnesses.get(anomaly)
             return {
                 "seen": self.seen[anomaly],
+                "tried": anomaly not in self.untried,
                 "forbidden": anomaly in self.forbidden if self.seen[anomaly] else self.forbids(anomaly),
                 "documented": anomaly in self.documented,
                 "witness": witness
@@ -239,8 +261,8 @@ class Surveyor:
         weights = [1 + (level in expected) for level in chosen]
         for place, level in enumerate(chosen):
             definition = expected.get(level, engine.levels[level])
-            required = len(shapes(guest.kinds))
-            column = Column(level, definition, engine.documented.get(level, ()), level in expected, required)
+            known, documented = shapes(guest.kinds), engine.documented.get(level, ())
+            column = Column(level, definition, documented, level in expected, len(known), set(known))
             share = (deadline - time.monotonic()) * weights[place] / sum(weights[place:])
             self._fill(column, time.monotonic() + share)
             self.report(column)
@@ -248,31 +270,45 @@ class Surveyor:
         return Survey(self.where, columns, guest.remarks)
 
     def _fill(self, column: Column, deadline: float) -> None:
-        guest, attempts = self.guest, Counter[tuple[str, bool]]()
-        for trial in trials(guest.kinds, Random(self.where.seed)):
-            if column.trials >= self.trials or (
-                column.trials >= column.required and time.monotonic() > deadline
+        attempts, deviations = Counter[tuple[str, bool]](), 0
+        for place, trial in enumerate(trials(self.guest.kinds, Random(self.where.seed))):
+            if place < min(column.required, self.trials):
+                # A known shape may be the only one of its anomaly, so it gets more patience and attempts.
+                if any(self._try(column, trial, attempts, careful=True) for _ in range(ATTEMPTS)):
+                    column.shapes_left.discard(trial)
+            elif (
+                column.untried or max(column.trials, deviations) >= self.trials or time.monotonic() > deadline
             ):
                 return
-            guest.reset(guest.table)
-            # A known shape may be the only one of its anomaly, so a slow answer must not upset its turns.
-            is_shape = column.trials < column.required
-            recording = step_through(guest, column.level, trial, guest.table, careful=is_shape)
+            else:
+                deviations += not self._try(column, trial, attempts, careful=False)
+
+    def _try(
+        self, column: Column, trial: Schedule, attempts: Counter[tuple[str, bool]], *, careful: bool
+    ) -> bool:
+        """Run a trial, and return whether it ran as planned. Otherwise it counts only with an anomaly."""
+        guest = self.guest
+        if len(trial.programs) > guest.most_open:
+            column.deviation = f"only {guest.most_open} of our transactions can be open at a time"
+            return False
+        guest.reset(guest.table)
+        recording = step_through(guest, column.level, trial, guest.table, careful=careful)
+        finding = finding_of(recording)
+        column.deviation = recording.deviation or column.deviation
+        if finding or not recording.deviation:
             column.trials += 1
             column.contended += recording.commits > 1
-            if finding := finding_of(recording):
-                anomaly, is_forbidden = finding.anomaly, column.definition in finding.breaks
-                column.seen[anomaly] += 1
-                column.forbidden.update([anomaly] * is_forbidden)
-                column.broken.update(() if anomaly in column.documented else finding.breaks)
-                known = column.witnesses.get(anomaly)
-                if (known is None or is_forbidden > known.is_forbidden) and attempts[
-                    anomaly, is_forbidden
-                ] < ATTEMPTS:
-                    attempts[anomaly, is_forbidden] += 1
-                    self._find_witness(
-                        column, recording, Finding(anomaly, finding.breaks & {column.definition})
-                    )
+        if finding:
+            anomaly, is_forbidden = finding.anomaly, column.definition in finding.breaks
+            column.seen[anomaly] += 1
+            column.forbidden.update([anomaly] * is_forbidden)
+            column.broken.update(() if anomaly in column.documented else finding.breaks)
+            known = column.witnesses.get(anomaly)
+            is_news = known is None or is_forbidden > known.is_forbidden
+            if is_news and attempts[anomaly, is_forbidden] < ATTEMPTS:
+                attempts[anomaly, is_forbidden] += 1
+                self._find_witness(column, recording, Finding(anomaly, finding.breaks & {column.definition}))
+        return not recording.deviation
 
     def _find_witness(self, column: Column, recording: Recording, finding: Finding) -> None:
         if repeated := witness_of(self.guest, column.level, recording.trial, finding):

@@ -77,44 +77,45 @@ def _shape(turns: str, *programs: Sequence[Statement] | Program) -> Schedule:
     return _trial(whole, [int(turn) - 1 for turn in turns])
 
 
-def _shapes() -> Iterator[Schedule]:
+def _shapes() -> Iterator[tuple[Schedule, str]]:
     r1, r3, w1, w3 = _on("select", 1), _on("select", 3), _on("update", 1, 1), _on("update", 3, 3)
     everything, lock1, lock3 = Statement("select"), _on("lock", 1), _on("lock", 3)
     insert2, insert4, twos = _on("insert", 2, 2), _on("insert", 4, 2), Where("k", 2, 2)
-    yield _shape("122112", [w1, w3], [w1, w3])  # dirty write
-    yield _shape("1221", Program((w1,), commits=False), [r1])  # aborted read
-    yield _shape("11221", [replace(w1, undone=True), r1], [r1])
-    yield _shape("12211", [w1, w1], [r1])  # intermediate read
-    yield _shape("121212", [w1, r3], [w3, r1])  # circular flow
-    yield _shape("12211", [w1, w3], [everything])  # an observed transaction vanishes
-    yield _shape("112132323", [w1, w3], [w1, w3], [everything, everything])
-    yield _shape("12211", [r1, r1], [w1])  # non-repeatable read
-    yield _shape("122211", [r1, r3], [w1, w3])  # read skew
-    for read, write in ((r1, w1), (r1, _on("upsert", 1, 1)), (lock1, w1)):  # lost update
-        yield _shape("121122", [read, write], [read, write])
-    yield _shape("121212", [r1, w3], [r3, w1])  # write skew
-    yield _shape("121212", [lock1, w3], [lock3, w1])
-    yield _shape("11223331", [r3, w1], [w3], [r3, r1])  # read-only anomaly
+    yield _shape("122112", [w1, w3], [w1, w3]), "G0"
+    yield _shape("1221", Program((w1,), commits=False), [r1]), "G1a"
+    yield _shape("11221", [replace(w1, undone=True), r1], [r1]), "G1a"
+    yield _shape("12211", [w1, w1], [r1]), "G1b"
+    yield _shape("121212", [w1, r3], [w3, r1]), "G1c"
+    yield _shape("12211", [w1, w3], [everything]), "OTV"
+    yield _shape("112132323", [w1, w3], [w1, w3], [everything, everything]), "OTV"
+    yield _shape("12211", [r1, r1], [w1]), "non-repeatable-read"
+    yield _shape("122211", [r1, r3], [w1, w3]), "G-single"
+    for read, write in ((r1, w1), (r1, _on("upsert", 1, 1)), (lock1, w1)):
+        yield _shape("121122", [read, write], [read, write]), "lost-update"
+    yield _shape("121212", [r1, w3], [r3, w1]), "G2-item"
+    yield _shape("121212", [lock1, w3], [lock3, w1]), "G2-item"
+    yield _shape("11223331", [r3, w1], [w3], [r3, r1]), "read-only"
     for where in (twos, Where("id", 2, 4), Where("v", 20, 29)):
         select = Statement("select", where)
-        yield _shape("12211", [select, select], [insert2])  # phantom
-        yield _shape("121212", [select, insert2], [select, insert4])  # predicate write skew
+        yield _shape("12211", [select, select], [insert2]), "phantom"
+        yield _shape("121212", [select, insert2], [select, insert4]), "G2"
     for read in (Statement("count", twos), Statement("lock", twos)):
-        yield _shape("12211", [read, read], [_on("update", 1, 2)])
-        yield _shape("121212", [read, insert2], [read, insert4])
-    # Writes and locks past the snapshot.
-    yield _shape("12211", [Statement("select", twos), Statement("update", twos, 20)], [insert2])
-    yield _shape("1222111", [r1, Statement("delete", Where("k", 3, 3)), r3], [w1, _on("update", 3, 2)])
-    yield _shape("12211", [r1, lock1], [w1])
+        yield _shape("12211", [read, read], [_on("update", 1, 2)]), "phantom"
+        yield _shape("121212", [read, insert2], [read, insert4]), "G2"
+    past = "write-past-snapshot"
+    yield _shape("12211", [Statement("select", twos), Statement("update", twos, 20)], [insert2]), past
+    yield _shape("1222111", [r1, Statement("delete", Where("k", 3, 3)), r3], [w1, _on("update", 3, 2)]), past
+    yield _shape("12211", [r1, lock1], [w1]), past
     # Some engines find a conflict of two updates, and miss that of an update and a delete.
-    yield _shape("12211", [r1, _on("delete", 1)], [w1])
-    yield _shape("121122", [r1, _on("delete", 1)], [r1, w1])
-    # A key that is inserted again.
-    yield _shape("12211", [r1, _on("insert", 1, 2)], [_on("delete", 1)])
-    yield _shape("122111", [r3, _on("insert", 1, 2), r1], [_on("delete", 1)])
+    yield _shape("12211", [r1, _on("delete", 1)], [w1]), "lost-update"
+    yield _shape("121122", [r1, _on("delete", 1)], [r1, w1]), "lost-update"
+    yield _shape("12211", [r1, _on("insert", 1, 2)], [_on("delete", 1)]), "key-reinserted"
+    yield _shape("122111", [r3, _on("insert", 1, 2), r1], [_on("delete", 1)]), "key-twice"
 
 
-SHAPES = tuple(_shapes())
+ANOMALY_OF_SHAPE = dict(_shapes())
+"""The anomaly that each known shape is meant to bring out."""
+SHAPES = tuple(ANOMALY_OF_SHAPE)
 WHERES = (
     *(Where("id", low, high) for low, high in ((1, 1), (2, 2), (3, 3), (4, 4), (1, 2), (2, 4))),
     *(Where("k", low, high) for low, high in ((1, 1), (2, 2), (3, 3), (1, 2), (2, 3))),

@@ -94,7 +94,7 @@ def repeat(guest: Guest, level: str, trial: Schedule, anomaly: str) -> tuple[Rec
         if found and found.anomaly == anomaly:
             return recording, found
         runs.append((recording, found))
-    return max(runs, key=lambda run: run[1] is not None)
+    return max(runs, key=lambda run: (run[1] is not None, not run[0].deviation))
 
 
 class Spec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -110,6 +110,8 @@ class Spec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     level: str = ""
     consistency: str = "serializable"
     seed: int = 0
+    accept: tuple[str, ...] = ()
+    """The hazards that were accepted."""
 
     def __post_init__(self) -> None:
         if self.consistency not in DEFINITIONS or not re.fullmatch(r"sql-[\w.-]+", self.system):

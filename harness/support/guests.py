@@ -7,6 +7,7 @@ which leftovers are told from the owner's data.
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import re
@@ -29,8 +30,13 @@ HIDDEN = "SPLITBRAIN_HIDDEN_URLS"
 MASK = "***"
 
 _URL = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):(//[^/?#]*)?([^?]*)(?:\?(.*))?", re.DOTALL)
-_SECRET_OPTION = re.compile(r"passw|pwd|secret|token", re.IGNORECASE)
-_GUEST_NAME = re.compile(r"splitbrain_[0-9a-f]{12}(_\w+)?")
+_SECRET = re.compile(
+    r"passw|pwd|passphrase|secret|token|credential|signature|(api|access|private|scram_\w+)[-_]?key",
+    re.IGNORECASE,
+)
+_SECRET_OPTIONS = ("pass", "auth", "authorization", "sig", "jwt")
+_GUEST_NAME = re.compile(r"(splitbrain_[0-9a-f]{12})(_.*)?", re.DOTALL)
+_ESCAPE = f"write characters such as /, ?, # and @ in a password as %2F, or use ${PASSWORD}"
 
 
 @dataclass(frozen=True)
@@ -41,12 +47,15 @@ class Endpoint:
     """The URL without its secrets."""
     scheme: str
     host: str = ""
+    """The first, if the URL has a list."""
     port: int | None = None
     user: str = ""
     path: str = ""
     options: dict[str, str] = field(default_factory=dict, repr=False)
     """The query of the URL, apart from `password`."""
     password: str = field(default="", repr=False)
+    address: str = ""
+    """The hosts with their ports, as they were written."""
 
     def __str__(self) -> str:
         return self.url
@@ -56,6 +65,14 @@ class Endpoint:
         """The path without its slash, which names the database on a server."""
         return self.path.removeprefix("/")
 
+    @property
+    def socket(self) -> str:
+        """The path of the Unix socket that the URL names, if it does."""
+        if self.scheme == "unix":
+            return self.path
+        named = self.options.get("unix_socket") or self.options.get("socket") or ""
+        return self.host if self.host.startswith("/") else named
+
     @classmethod
     def parse(cls, text: str) -> Endpoint:
         """Read a URL. Without a password of its own it gets that of the environment.
@@ -63,35 +80,57 @@ class Endpoint:
         Raises:
             UsageError: it is no URL. The message doesn't repeat it, since it may hold a password.
         """
-        found = _URL.fullmatch(json.loads(os.environ.get(HIDDEN, "{}")).get(text, text))
+        found = _URL.fullmatch(with_secrets(text))
         if found is None or (found[2] is None and re.match(r"[^/]*@", found[3])):
             raise UsageError("An endpoint must be a URL, such as postgresql://user@host:5432/database.")
         scheme, authority, path, query = (part or "" for part in found.groups())
-        escape = f"write characters such as /, ?, # and @ in a password as %2F, or use ${PASSWORD}"
         login, _, address = authority.removeprefix("//").rpartition("@")
-        try:
-            place = urlsplit(f"//{address}")
-            host, port = unquote(place.hostname or ""), place.port
-        except ValueError:
-            raise UsageError(f"The URL has no valid host and port: {escape}.") from None
-        if authority != "//" and authority and "@" in path + query:
-            raise UsageError(f"The URL has an @ after its host: {escape}.")
+        host, port = [_host_and_port(each) for each in address.split(",")][0]  # noqa: RUF015  all are checked
+        # MongoDB's drivers also take a semicolon between options.
+        pairs = re.split("[&;]" if scheme.lower().startswith("mongodb") else "&", query)
+        if address and "@" in path + "".join(pair.partition("=")[0] for pair in pairs):
+            raise UsageError(f"The URL has an @ after its host: {_ESCAPE}.")
         user, _, password = login.partition(":")
-        options = dict(parse_qsl(query.replace("+", "%2B"), keep_blank_values=True))
-        public = [each for each in query.split("&") if not _SECRET_OPTION.search(each.partition("=")[0])]
+        options = dict(parse_qsl("&".join(pairs).replace("+", "%2B"), keep_blank_values=True))
+        public = [pair for pair in pairs if not _secrets_in(*map(unquote, pair.partition("=")[::2]))]
         shown = f"{scheme}:{authority and '//'}{user}{user and '@'}{address}{path}"
         shown += f"?{'&'.join(public)}" if any(public) else ""
         password = options.pop("password", unquote(password)) or os.environ.get(PASSWORD, "")
-        return cls(shown, scheme.lower(), host, port, unquote(user), unquote(path), options, password)
+        return cls(
+            shown, scheme.lower(), host, port, unquote(user), unquote(path), options, password, address
+        )
 
     def scrub(self, text: object) -> str:
         """Return a text, such as a driver's error, without the secrets of this endpoint."""
-        hidden = [self.password, *(v for name, v in self.options.items() if _SECRET_OPTION.search(name))]
+        hidden = [self.password, *(each for pair in self.options.items() for each in _secrets_in(*pair))]
         forms = {form for each in filter(None, hidden) for form in (each, quote(each, ""), repr(each)[1:-1])}
         scrubbed = str(text)
         for form in sorted(forms, key=len, reverse=True):
             scrubbed = scrubbed.replace(form, MASK)
         return scrubbed
+
+
+def _host_and_port(text: str) -> tuple[str, int | None]:
+    try:
+        place = urlsplit(f"//{text}")
+        return unquote(place.hostname or ""), place.port
+    except ValueError:
+        raise UsageError(f"The URL has no valid host and port: {_ESCAPE}.") from None
+
+
+def _secrets_in(option: str, value: str) -> list[str]:
+    """Return the secrets of an option. Its value may be a list, as in `AWS_SESSION_TOKEN:abc,NAME:x`."""
+    if _SECRET.search(option) or option.lower() in _SECRET_OPTIONS:
+        return [value]
+    parts = re.findall(r"([\w.-]+) *[:=] *['\"]?([^\s,;'\"]+)", value)
+    return [secret for name, secret in parts if _SECRET.search(name)] + re.findall(
+        r"://[^/@]*:([^/@]+)@", value
+    )
+
+
+def with_secrets(url: str) -> str:
+    """Return a URL as it was typed, if this process knows its secrets."""
+    return str(json.loads(os.environ.get(HIDDEN, "{}")).get(url, url))
 
 
 def remember_secrets(text: str) -> Endpoint:
@@ -152,10 +191,27 @@ def hide_passwords() -> None:
 
 
 def new_guest_name() -> str:
-    """Return a name that no one else uses. It is a valid table name, key prefix and bucket folder."""
-    return f"splitbrain_{secrets.token_hex(6)}"
+    """Return a name that no one else uses. It is a valid table name, key prefix and bucket folder.
+
+    Of its twelve hexadecimal digits, six are random and six are check digits. It is no longer because some
+    databases allow only 30 characters in the name of an index.
+    """
+    while not has_check_digits(name := _with_check_digits(secrets.token_hex(3))):
+        pass
+    return name
 
 
-def is_guest_name(name: str) -> bool:
-    """Return whether a name is one of `new_guest_name`, with or without a suffix such as `_2`."""
-    return _GUEST_NAME.fullmatch(name) is not None
+def _with_check_digits(digits: str) -> str:
+    return f"splitbrain_{digits}{hashlib.sha256(f'splitbrain guest {digits}'.encode()).hexdigest()[:6]}"
+
+
+def has_check_digits(guest: str) -> bool:
+    """Return whether `new_guest_name` can have made a name. It makes none that could be a date."""
+    digits = guest.removeprefix("splitbrain_")
+    return guest == _with_check_digits(digits[:6]) and not digits.isdecimal()
+
+
+def guest_of(name: str) -> str:
+    """Return the beginning of a table's or key's name that has the form of a guest name, or ""."""
+    found = _GUEST_NAME.fullmatch(name.lower())
+    return found[1] if found else ""

@@ -15,12 +15,13 @@ from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from .state import visits_folder
+from .surroundings import Surroundings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-VERSION = 1
+VERSION = 2
 CLEAN = "Run `splitbrain clean`, or see to it yourself and run `splitbrain clean --forget`."
 
 
@@ -29,6 +30,7 @@ class Visit:
     """One run's traces. It holds no password.
 
     `guest` names its data, `system` the adapter that can remove that, and `settings` are the run's.
+    A visit of `splitbrain sql` has an `engine` instead of a `system`.
     `undo` has the ending command of each fault that may be on, by the fault's ID.
     """
 
@@ -39,6 +41,11 @@ class Visit:
     has_data: bool = False
     undo: dict[str, dict[str, Any]] = field(default_factory=dict)
     version: int = VERSION
+    engine: str = ""
+    surroundings: Surroundings | None = field(default_factory=Surroundings.current)
+    """None in version 1."""
+    was_found: bool = False
+    """Whether some of its data has been removed already. Until then, to find none means a wrong place."""
 
     def __post_init__(self) -> None:
         self._lock: IO[bytes] | None = None
@@ -46,6 +53,11 @@ class Visit:
     @property
     def _path(self) -> Path:
         return visits_folder() / f"{self.guest}.json"
+
+    @property
+    def pattern(self) -> str:
+        """The names of its tables or keys, for messages."""
+        return f"{self.guest}*" if self.engine else f"{self.guest}_*"
 
     def claim(self) -> bool:
         """Take the lock, and return whether it was free. Raises OSError if the folder can't be written."""
@@ -62,8 +74,9 @@ class Visit:
     def save(self) -> None:
         """Write it durably. Raises OSError."""
         new = self._path.with_suffix(".new")
+        new.touch(0o600)
         with new.open("w", encoding="utf-8") as file:
-            json.dump(asdict(self), file)
+            json.dump(asdict(self) | {"version": VERSION}, file)
             file.flush()
             os.fsync(file.fileno())
         new.replace(self._path)
@@ -89,7 +102,7 @@ class Visit:
     def data_left(self) -> list[str]:
         """Return a sentence on the data that has still to be removed, if there is any."""
         where = " and ".join(self.endpoints)
-        return [f"Our data, named {self.guest}_*, may still be at {where}."] if self.has_data else []
+        return [f"Our data, named {self.pattern}, may still be at {where}."] if self.has_data else []
 
     def what_is_left(self) -> list[str]:
         """Return the sentences on both."""
@@ -108,7 +121,8 @@ def all_visits() -> Iterator[Visit]:
                 document = json.loads(path.read_bytes())
                 if document["version"] > VERSION:
                     raise UsageError(f"{path} has version {document['version']}; upgrade splitbrain.")
-                yield Visit(**document)
+                stored = document.get("surroundings")
+                yield Visit(**document | {"surroundings": stored and Surroundings(**stored)})
             except (ValueError, KeyError, TypeError):
                 raise UsageError(
                     f"{path} is damaged. It lists what a run has left; undo that, and delete it."

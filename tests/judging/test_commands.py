@@ -58,6 +58,45 @@ def test_an_operation_that_hung_is_evidence():
     assert without_effect([*traffic(), hung], [command(10)]) == ["stop-10"]  # all are slow there
 
 
+def test_a_standstill_is_compared_with_typical_latency_and_not_with_connecting():
+    def distant(*stalls):
+        """Return attempts of 0.05 s, of which the first also connects. None is served during a stall."""
+        attempts = []
+        for began in (step / 10 for step in range(400)):
+            ended = (
+                next((end for start, end in stalls if start <= began < end), began) + 0.05 + 0.2 * (not began)
+            )
+            attempts.append(Attempt(node="n1", f="read", invoked=ns(began), ended=ns(ended), status="ok"))
+        return attempts
+
+    straggler = Attempt(node="n1", f="read", invoked=ns(10.5), ended=ns(11.6), status="ok")
+    assert without_effect(distant((10.5, 11.6)), [command(10)]) == []
+    assert without_effect([*distant(), straggler], [command(10)]) == ["stop-10"]
+    assert without_effect(distant((3, 4), (10.5, 11.6)), [command(10)]) == ["stop-10"]  # it has that habit
+
+
+def test_one_or_two_operations_decide_nothing():
+    def doubts(count):
+        errors = [
+            Attempt(node="n3", f="read", invoked=ns(n), ended=ns(n), status="info") for n in range(count)
+        ]
+        return [
+            check.reason
+            for check in judged([*asked("n1 n2", 0, 40), *errors], []).checks
+            if check.valid is not True
+        ]
+
+    assert doubts(2) == []
+    assert doubts(3) != []
+
+
+def test_a_late_recovery_names_the_option_for_more_time():
+    def is_named(*outages):
+        return any("--recovery" in remark for remark in judged(traffic(*outages), [command(10)]).remarks)
+
+    assert (is_named((10, 13)), is_named((10, 40))) == (False, True)
+
+
 def test_most_occurrences_have_to_take_effect():
     faults = [command(time) for time in TIMES]
     assert without_effect(traffic((10, 13), (20, 23)), faults) == []

@@ -3,10 +3,12 @@
 import os
 import shutil
 import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 PASSWORD = "hunter-2-secret"
@@ -17,6 +19,7 @@ class Servers:
 
     def __init__(self, user, stack):
         self._stack, self._user = stack, user if os.geteuid() == 0 else None
+        self.enter, self.at_exit = stack.enter_context, stack.callback
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         if self._user:
             shutil.chown(self.folder, user)
@@ -29,20 +32,40 @@ class Servers:
         self._stack.callback(process.wait)
         self._stack.callback(process.send_signal, stop)
         until(lambda: socket.create_connection(("127.0.0.1", port)).close())
+        return process
 
 
-def until(works):
+def until(works, errors=(OSError, subprocess.CalledProcessError)):
+    """Repeat a step until it raises none of some errors."""
     deadline = time.monotonic() + 120
     while True:
         try:
             return works()
-        except (OSError, subprocess.CalledProcessError):
+        except errors:
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.05)
 
 
+def eventually(condition):
+    """Wait until a condition holds. Meanwhile it may raise anything."""
+
+    def check():
+        assert condition()
+
+    until(check, Exception)
+
+
+@contextmanager
+def dead_port():
+    """Yield a port that is ours, and on which nothing listens."""
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield bound.getsockname()[1]
+
+
 def free_port():
+    """Return a port for a server that is about to be started."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         return listener.getsockname()[1]
 
@@ -58,7 +81,8 @@ class PostgreSQL:
 
     password = PASSWORD
 
-    def __init__(self, own):
+    def __init__(self, own, *settings):
+        self._settings = [f"--{each}" for each in settings]
         self._own, self._bin = own, max(Path("/usr/lib/postgresql").glob("*/bin"))
         own.run(self._bin / "initdb", "--no-sync", "--auth=trust", "--username=test", "data")
         rules = ["host all ann all scram-sha-256", "host all all all trust", "host replication all all trust"]
@@ -68,7 +92,7 @@ class PostgreSQL:
 
     def _start(self, data):
         port = free_port()
-        options = ["-h", "127.0.0.1", "-p", str(port), "-k", "", "-c", "fsync=off"]
+        options = ["-h", "127.0.0.1", "-p", str(port), "-k", "", "-c", "fsync=off", *self._settings]
         self._own.start(port, self._bin / "postgres", "-D", data, *options)
         url = f"postgresql://test@127.0.0.1:{port}/postgres"
         until(lambda: self.ask("SELECT 1", url))
@@ -81,11 +105,74 @@ class PostgreSQL:
         self._own.run(self._bin / "pg_basebackup", "-d", self.url, "-D", "copy", "-R", "-N", "-c", "fast")
         return self._start("copy")
 
-    def pooled(self):
+    def pooled(self, size=20):
         port, target = free_port(), self.url.rpartition(":")[2].partition("/")[0]
         (self._own.folder / "pooler.ini").write_text(
             f"[databases]\npostgres = host=127.0.0.1 port={target} user=test\n[pgbouncer]\nauth_type = any\n"
             f"listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\npool_mode = transaction\n"
+            f"default_pool_size = {size}\n"
         )
         self._own.start(port, "/usr/sbin/pgbouncer", "pooler.ini", stop=15)
         return f"postgresql://test@127.0.0.1:{port}/postgres"
+
+
+class MariaDB:
+    """A server with the database `test`, on which the administrator `ann` needs no password."""
+
+    def __init__(self, own, name="data", *settings):
+        self.port, self._socket = free_port(), f"--socket={own.folder}/{name}.socket"
+        storage = ["--no-defaults", f"--datadir={own.folder}/{name}", f"--tmpdir={own.folder}"]
+        storage += ["--innodb-log-file-size=8M", "--skip-name-resolve"]
+        own.run("mariadb-install-db", *storage, "--auth-root-authentication-method=normal")
+        options = ["--bind-address=127.0.0.1", f"--port={self.port}", self._socket, *settings]
+        own.start(self.port, "/usr/sbin/mariadbd", *storage, *options, stop=9)
+        until(lambda: self.ask("SET sql_log_bin = 0; CREATE USER ann; GRANT ALL ON *.* TO ann"))
+        self.url = f"mariadb://ann@127.0.0.1:{self.port}/test"
+
+    def ask(self, statement):
+        client = ["mariadb", "--no-defaults", self._socket, "-uroot", "-Ne", statement, "test"]
+        return subprocess.check_output(client, text=True).strip()
+
+    def follow(self, primary):
+        self.ask(
+            f"CHANGE MASTER TO master_host = '127.0.0.1', master_port = {primary.port}, master_user = 'ann'; "
+            "START SLAVE"
+        )
+
+
+class Redis:
+    def __init__(self, own, *settings, program="redis-server"):
+        import redis
+
+        self.port = free_port()
+        options = ["--bind", "127.0.0.1", "--port", str(self.port), "--save", "", "--logfile", "log"]
+        self.process = own.start(
+            self.port, program, *options, "--dbfilename", f"{self.port}.rdb", *settings, stop=9
+        )
+        self.url = f"redis://127.0.0.1:{self.port}/0"
+        self.db = own.enter(redis.from_url(self.url, decode_responses=True, single_connection_client=True))
+
+
+def proxy(own, port, delay):
+    """Return the port of a proxy, which holds back each piece of a request for `delay(piece)` seconds."""
+
+    def pump(source, target, seconds):
+        with suppress(OSError):
+            while data := source.recv(65536):
+                time.sleep(seconds(data))
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.create_connection(("127.0.0.1", port)) as server:
+                for each in (server, self.request):
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                threading.Thread(target=pump, args=(self.request, server, delay), daemon=True).start()
+                pump(server, self.request, lambda _data: 0)
+
+    listener = own.enter(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler))
+    listener.daemon_threads, listener.block_on_close = True, False
+    threading.Thread(target=listener.serve_forever, args=(0.05,), daemon=True).start()
+    own.at_exit(listener.shutdown)
+    return listener.server_address[1]

@@ -1,6 +1,7 @@
 """`splitbrain sql` on the engines that need no server."""
 
 import json
+import os
 import signal
 import socket
 import sqlite3
@@ -11,7 +12,7 @@ from contextlib import closing
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.sql.engines import DuckDB, MySQL
+from splitbrain.sql.engines import DuckDB, MySQL, SQLite
 from splitbrain.sql.survey import expectations
 
 NO_TRANSACTIONS = """
@@ -62,15 +63,52 @@ def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitb
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
+@pytest.mark.every_push
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGHUP, signal.SIGKILL])
 def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain, shop, tmp_path, how):
     before = contents(shop)
     words = [sys.executable, "-m", "splitbrain", "sql", f"sqlite:{shop}", "--time", "200"]
-    with subprocess.Popen(words, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as process:
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
+    with subprocess.Popen(
+        words, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True,
+        preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL),  # noqa: PLW1509  as in a terminal
+    ) as process:  # fmt: skip
         table = process.stderr.readline().split()[-1].removesuffix(".")
+        with closing(sqlite3.connect(shop, timeout=0, isolation_level=None)) as owner:
+            for _ in range(50):  # none of which meets a lock of ours
+                owner.executescript("BEGIN EXCLUSIVE; COMMIT")
         process.send_signal(how)
     dropped = splitbrain("sql", f"sqlite:{shop}", "--clean", "--json").json["dropped"]
     assert (dropped, contents(shop)) == ([table] * (how == signal.SIGKILL), before)
+    assert not list(tmp_path.rglob("splitbrain_*"))
+
+
+def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
+    from splitbrain.sql.guest import visit
+    from splitbrain.support.guests import Endpoint
+
+    for mode in ("delete", "wal"):
+        with closing(sqlite3.connect(shop)) as db:
+            db.execute(f"PRAGMA journal_mode = {mode}")
+        with visit(SQLite(), Endpoint.parse(f"sqlite:{shop}")) as guest:
+            assert guest.primary.admin.run("PRAGMA journal_mode") == [(mode,)]
+
+
+def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypatch):
+    from splitbrain.sql.leftovers import remove_leftovers
+    from splitbrain.support.guests import Endpoint, new_guest_name
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    monkeypatch.setattr("splitbrain.guests.leftovers.SILENCE_SECONDS", 0)
+    ours, with_other_columns, old = new_guest_name(), new_guest_name(), "splitbrain_202612300408"
+    with closing(sqlite3.connect(shop, isolation_level=None)) as db:
+        for table in (ours, f"{ours}_2", f"{ours}_backup", old, f"{old}_results"):
+            db.execute(f"CREATE TABLE {table} (id, k, v)")
+        db.execute(f"CREATE TABLE {with_other_columns} (incident)")
+    dropped, kept = remove_leftovers(SQLite(), Endpoint.parse(f"sqlite:{shop}"))
+    assert dropped == [ours, f"{ours}_2"]
+    assert all(name in " ".join(kept) for name in (f"{ours}_backup", f"--name {old}", with_other_columns))
+    assert remove_leftovers(SQLite(), Endpoint.parse(f"sqlite:{shop}"), named=[old]).dropped == [old]
 
 
 @pytest.mark.slow
@@ -131,6 +169,35 @@ def test_a_driver_without_autocommit_will_do():
 
     with visit(Plain(), Endpoint.parse("plain:")) as guest:
         assert guest.kinds == {"select", "count", "insert", "update", "delete", "upsert", "savepoint"}
+
+
+def test_so_will_one_that_refuses_to_commit_nothing_and_explains_itself_in_later_lines():
+    from splitbrain.sql import Engine
+    from splitbrain.sql.guest import visit
+    from splitbrain.support.guests import Endpoint
+
+    class Fussy(sqlite3.Connection):
+        has_begun = False
+
+        def commit(self):
+            if not self.has_begun:
+                raise sqlite3.ProgrammingError("no transaction")
+            super().commit()
+
+    class Mine(Engine):
+        name, begin, in_a_file = "mine", ("BEGIN",), True
+
+        def connect(self, endpoint):
+            return sqlite3.connect(endpoint.path, factory=Fussy)
+
+        def execute(self, db, cursor, statement):
+            db.has_begun = True
+            if "FOR UPDATE" in statement:
+                raise sqlite3.Error("Dynamic SQL Error\n-Token unknown")
+            return super().execute(db, cursor, statement)
+
+    with visit(Mine(), Endpoint.parse("mine:")) as guest:
+        assert any(remark.endswith("Dynamic SQL Error -Token unknown.") for remark in guest.remarks)
 
 
 def test_an_expectation_names_a_level_or_finds_the_engines_own():

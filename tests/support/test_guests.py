@@ -4,7 +4,7 @@ import sys
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.support.guests import PASSWORD, Endpoint, is_guest_name, new_guest_name
+from splitbrain.support.guests import PASSWORD, Endpoint, guest_of, has_check_digits, new_guest_name
 
 
 @pytest.mark.parametrize(
@@ -16,6 +16,15 @@ from splitbrain.support.guests import PASSWORD, Endpoint, is_guest_name, new_gue
         ("redis://:hunter2@db", "redis://db", "hunter2"),
         ("postgresql://db/shop?password=hun+ter2&a=b", "postgresql://db/shop?a=b", "hun+ter2"),
         ("postgresql://db/shop?sslpassword=hunter2", "postgresql://db/shop", ""),
+        ("postgresql://db/shop?pass%77ord=hunter2", "postgresql://db/shop", "hunter2"),
+        ("postgresql://db/shop?password=hun@ter2&user=a@b", "postgresql://db/shop?user=a@b", "hun@ter2"),
+        ("postgresql://ann:hunter2@a:1,b:2/shop", "postgresql://ann@a:1,b:2/shop", "hunter2"),
+        ("postgresql://db/shop?scram_client_key=hunter2", "postgresql://db/shop", ""),
+        ("postgresql://db/shop?options=-c%20app.secret%3Dhunter2", "postgresql://db/shop", ""),
+        ("postgresql://db/shop?passfile=a&sslkey=b", "postgresql://db/shop?passfile=a&sslkey=b", ""),
+        ("mongodb://db/?authMechanismProperties=A:b,AWS_SESSION_TOKEN:hunter2", "mongodb://db/", ""),
+        ("mongodb://db/?w=1;tlsCertificateKeyFilePassword=hunter2", "mongodb://db/?w=1", ""),
+        ("https://db/shop?api_key=hunter2&proxy=http://a:hunter2%40b", "https://db/shop", ""),
         ("sqlite:", "sqlite:", ""),
         ("sqlite:///home/a@b/shop.db", "sqlite:///home/a@b/shop.db", ""),
     ],
@@ -64,5 +73,8 @@ def test_a_password_on_the_command_line_leaves_the_process_list(tmp_path):
 def test_only_our_own_names_are_recognised():
     name = new_guest_name()
     assert name != new_guest_name()
-    assert all(map(is_guest_name, [name, f"{name}_2"]))
-    assert not any(map(is_guest_name, ["splitbrain", "splitbrain_results", f"my_{name}", f"{name}; --"]))
+    assert has_check_digits(name)
+    assert {guest_of(each) for each in (name, f"{name}_2", f"{name}_hot/1".upper())} == {name}
+    assert not any(map(guest_of, ["splitbrain", "splitbrain_results", f"my_{name}", f"{name}; --"]))
+    assert not any(has_check_digits(f"splitbrain_2026123004{minute:02}") for minute in range(60))
+    assert not has_check_digits(name[:-1] + ("0" if name[-1] != "0" else "1"))

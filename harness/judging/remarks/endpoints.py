@@ -70,6 +70,7 @@ def _stale_call(evidence: Mapping[str, Any]) -> int | None:
 
 
 def remarks_on_what_is_left(outcome: Outcome) -> Iterator[str]:
-    """Say what the run could not undo."""
+    """Say what the inspection before the run found, and what the run could not undo."""
+    yield from outcome.inspection
     if outcome.left_behind:
         yield " ".join(outcome.left_behind)

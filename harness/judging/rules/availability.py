@@ -15,7 +15,7 @@ from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
 from .gaps import with_gaps, without_any
 from .service import has_lasted
-from .thresholds import IN_FLIGHT, LEVEL_OF_ONE_AMONG_MANY
+from .thresholds import IN_FLIGHT, LEVEL_OF_ONE_AMONG_MANY, MIN_REFUSALS
 from .timeline import Stretch, absences, stretches
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class Availability:
         attempts = [attempt for span in spans for attempt in self._not_of_standbys(span)]
         ok = sum(attempt.status == "ok" for attempt in attempts)
         served = sum(attempt.served for attempt in attempts)
-        held = not attempts or (ok > 0 and 2 * served > len(attempts))
+        held = len(attempts) < MIN_REFUSALS or (ok > 0 and 2 * served > len(attempts))
         return Gate("served-while-healthy", held, {"ok": ok, "aborted": served - ok, "of": len(attempts)})
 
     def _not_of_standbys(self, span: Span) -> Iterator[Attempt]:

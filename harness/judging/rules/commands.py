@@ -19,6 +19,7 @@ from collections import defaultdict
 from dataclasses import replace
 from itertools import takewhile
 from operator import attrgetter
+from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
@@ -30,7 +31,7 @@ from .attempts import Track, commonest_errors
 from .facts import Span
 from .objections import Doubt
 from .shares import Share, chance_of_rise
-from .thresholds import CLEAR_RISE, HANG_FACTOR, MIN_HANG, MIN_REFUSALS, MIN_WINDOW, SETTLE
+from .thresholds import CLEAR_RISE, HANG_FACTOR, MIN_HANG, MIN_REFUSALS, MIN_WINDOW, SETTLE, STALL_FACTOR
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -42,6 +43,9 @@ if TYPE_CHECKING:
 NOT_SEEN = (
     "Not seen, since the system was already running: its crashes, its logs, and the single nodes behind an "
     "endpoint."
+)
+MORE_TIME = (
+    "The running system had {:g} s to recover from each fault. If it may take longer, add --recovery S."
 )
 OUTPUT_SHOWN = 200
 
@@ -89,7 +93,8 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
     broken = {
         node: track
         for node, track in sorted(tracks.items())
-        if not track.last_served() and 2 * sum(attempt.status == "info" for attempt in track) > len(track)
+        if len(track) >= MIN_REFUSALS and not track.last_served()
+        if 2 * sum(attempt.status == "info" for attempt in track) > len(track)
     }
     if broken:
         errors = commonest_errors(attempt.error for track in broken.values() for attempt in track)
@@ -187,11 +192,28 @@ def _began_to_work(facts: Facts, fault: FaultRecord, track: Track) -> bool:
 
 
 def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
-    usual = [attempt.ended - attempt.invoked for attempt in _undisturbed(facts, track)]
+    """Return whether an operation took far longer than any without a fault, or all stood still for long."""
+    undisturbed = _undisturbed(facts, track)
+    usual = [attempt.ended - attempt.invoked for attempt in undisturbed]
     if not usual or (facts.ending is not None and facts.ending.starved):
         return False
-    span, long = _span(facts, fault), max(MIN_HANG, HANG_FACTOR * max(usual))
-    return any(min(each.ended, span.end) - each.invoked >= long for each in track.invoked_during(*span))
+    span, typical = _span(facts, fault), median(usual)
+    unheard_of, long = (
+        max(MIN_HANG, HANG_FACTOR * max(usual)),
+        max(MIN_HANG + typical, STALL_FACTOR * typical),
+    )
+    # The first operations also connect, so they are no sign of a habit.
+    connected = min(attempt.ended for attempt in undisturbed)
+    has_habit = any(each.ended - each.invoked >= long for each in undisturbed if each.invoked >= connected)
+    for attempt in track.invoked_during(*span):
+        end = min(attempt.ended, span.end)
+        if end - attempt.invoked >= unheard_of:
+            return True
+        if end - attempt.invoked >= long and not has_habit:
+            others = track.within(round(attempt.invoked + typical), round(end - typical))
+            if not any(other.served for other in others):
+                return True
+    return False
 
 
 def _load_failed(facts: Facts, fault: FaultRecord) -> bool:

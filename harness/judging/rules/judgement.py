@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ...verdict import Cause, Gate
-from .commands import NOT_SEEN, judge_endpoints, with_what_clients_saw
+from .commands import MORE_TIME, NOT_SEEN, judge_endpoints, with_what_clients_saw
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .gaps import remarks_on_gaps
@@ -77,6 +77,9 @@ def judge_facts(
     remarks = [*exits.remarks, *remarks_on_faults(gates)]
     if facts.is_attached:
         remarks.append(NOT_SEEN)
+        was_late = any(gate.gate.startswith("served-") and not gate.held for gate in gates)
+        if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):
+            remarks.append(MORE_TIME.format(facts.system.recovery))
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_what_was_not_tested(facts)
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)

@@ -64,6 +64,8 @@ IN_FLIGHT = SECOND // 2
 """An operation that is sent less than this before a fault begins may be lost to it."""
 MIN_HANG, HANG_FACTOR = SECOND // 2, 10
 """An operation has met a fault if it takes this long, and so many times as long as any without one."""
+STALL_FACTOR = 3
+"""So has one that takes `MIN_HANG` more than is typical, and so many times that, while no other is served."""
 
 # A starved machine.
 

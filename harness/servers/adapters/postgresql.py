@@ -97,10 +97,11 @@ class PostgreSQL(Servers):
     def vacuum(self, db: Db) -> Any:
         return db.execute("VACUUM (FULL, FREEZE) cells, items, sets").statusmessage
 
-    def _create_tables(self, db: Db) -> None:
-        self._execute(db, "CREATE TABLE IF NOT EXISTS {cells} (name text PRIMARY KEY, value jsonb)")
-        self._execute(db, "CREATE TABLE IF NOT EXISTS {sets} (name text, value bigint)")
-        self._execute(db, "CREATE TABLE IF NOT EXISTS {items} " + sql_rows.COLUMNS)
+    def _create_tables(self, db: Db, kind: str = "TABLE") -> None:
+        create = f"CREATE {kind} IF NOT EXISTS "
+        self._execute(db, create + "{cells} (name text PRIMARY KEY, value jsonb)")
+        self._execute(db, create + "{sets} (name text, value bigint)")
+        self._execute(db, create + "{items} " + sql_rows.COLUMNS)
 
     def _transaction(self, db: Db) -> Any:
         return db.transaction()

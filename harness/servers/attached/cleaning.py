@@ -10,11 +10,14 @@ import json
 import os
 import subprocess
 import sys
-from dataclasses import asdict
-from typing import TYPE_CHECKING, Any, NamedTuple
+import time
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, field
+from typing import TYPE_CHECKING, Any
 
+from ...guests.leftovers import some_of, triage
 from ...plugins import registry
-from ...support.guests import is_guest_name, scrubber
+from ...support.guests import scrubber
 from ..adapter import Failed, Servers
 from ..clients import without_proxies
 from ..launch import Deployment, error_text
@@ -24,34 +27,44 @@ from .settings import endpoints_of
 from .system import ROLE, attached
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ...support.visits import Visit
 
 CALL_SECONDS, TOTAL_SECONDS = 10.0, 120.0
+FOLLOW_SECONDS, POLL_SECONDS = 5.0, 0.1
+"""How long a replica may take to follow the removal, and how often it is asked."""
 
 
-class Removal(NamedTuple):
-    """Whose data was `removed`, a sentence for each failure, and whether the adapter has the means at all."""
+@dataclass
+class Removal:
+    """What became of some guests' data."""
 
-    removed: Sequence[str] = ()
-    failures: Sequence[str] = ()
+    removed: list[str] = field(default_factory=list)
+    """The guests whose data was there, and is gone from each endpoint that takes writes."""
+    failures: list[str] = field(default_factory=list)
+    """Sentences on what should be gone, and may not be."""
+    kept: list[str] = field(default_factory=list)
+    """Sentences on what stays and needs no second attempt: a live run's data, or a late replica's copy."""
+    was_found: bool = False
+    """Whether any endpoint had some of the data, and took its removal."""
+    is_checked: bool = True
+    """False if the adapter can't list its data."""
     is_possible: bool = True
+    """Whether the adapter has the means to remove anything."""
 
 
 def remove_data(visit: Visit, keys: Sequence[Any] | None = None) -> Removal:
-    """Remove the data of a visit, and note that. `keys` are for an adapter that can only delete."""
+    """Remove the data of a visit. `keys` are for an adapter that can only delete."""
     known = {} if keys is None else {"keys": list(keys)}
-    removal = _ask(visit.system, visit.settings, {"guest": visit.guest, **known})
-    if not removal.failures:
-        visit.has_data = False
-        visit.save()
-    return removal
+    return _ask(visit.system, visit.settings, {"guest": visit.guest, **known})
 
 
-def remove_leftovers(system: str, settings: Mapping[str, Any], spared: Collection[str]) -> Removal:
-    """Remove the data of any guest but those `spared`."""
-    return _ask(system, settings, {"guest": "", "spared": list(spared)})
+def remove_leftovers(
+    system: str, settings: Mapping[str, Any], *, named: Collection[str], live: Collection[str]
+) -> Removal:
+    """Remove the data of any guest that is dead, and provably ours or `named`."""
+    return _ask(system, settings, {"guest": "", "named": list(named), "live": list(live)})
 
 
 def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> Removal:
@@ -69,7 +82,7 @@ def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> 
             start_new_session=True,
             check=False,
         )
-        return Removal(*json.loads(done.stdout))
+        return Removal(**json.loads(done.stdout))
     except subprocess.TimeoutExpired:
         return Removal(failures=[f"Removing it took more than {TOTAL_SECONDS:g} s."])
     except ValueError:
@@ -77,31 +90,111 @@ def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> 
         return Removal(failures=[f"Removing it failed: {last.removesuffix('.')}."])
 
 
+class _Cleaner:
+    """Cleans through each endpoint: after a promotion, each may have a copy of its own."""
+
+    def __init__(self, system: type[Servers], deployment: Deployment) -> None:
+        self._adapter: Any = deployment.adapter(system)
+        self._call = Caller(CALL_SECONDS)
+        self._sessions = [Session(self._adapter, node, self._call) for node in deployment.cluster(system)]
+        self.removal = Removal(is_checked=system.guest_names is not Servers.guest_names)
+
+    def remove_leftovers(self, *, named: Collection[str], live: Collection[str]) -> None:
+        names: list[str] = []
+        for session in list(self._sessions):
+            with self._noting_errors(session, "Looking for our data"):
+                names += self._call(self._adapter.guest_names, session.db())
+        removable, kept = triage(names, self._pulse, named=named, live=live)
+        self.removal.kept += kept
+        for guest in removable:
+            self.remove(guest, ())
+
+    def remove(self, guest: str, keys: Sequence[Any]) -> None:
+        self._adapter.guest_prefix = f"{guest}_"
+        removal, known_failures = self.removal, len(self.removal.failures)
+        cleaned, refusals = list[Session](), dict[Session, str]()
+        for session in list(self._sessions):
+            with self._noting_errors(session, "Removing it"):
+                try:
+                    if not removal.is_checked or self._names(session):
+                        self._remove_through(session, keys)
+                        cleaned.append(session)
+                except Failed as error:  # a replica refuses, and follows its primary
+                    refusals[session] = self._sentence(session, "Removing it", error)
+        removal.was_found |= bool(cleaned)
+        if not cleaned:
+            removal.failures += refusals.values()
+        elif removal.is_checked:
+            self._check_removal(guest, replicas=refusals.keys())
+        if cleaned and len(removal.failures) == known_failures:
+            removal.removed.append(guest)
+
+    def close(self) -> None:
+        for session in self._sessions:
+            session.disconnect()
+
+    def _remove_through(self, session: Session, keys: Sequence[Any]) -> None:
+        adapter = self._adapter
+        if type(adapter).remove_guest is not Servers.remove_guest:
+            self._call(adapter.remove_guest, session.db())
+            return
+        for key in keys:
+            self._call(adapter.delete, session.db(), adapter.guest_prefix + key)
+
+    def _check_removal(self, guest: str, replicas: Collection[Session]) -> None:
+        deadline = time.monotonic() + FOLLOW_SECONDS
+        for session in list(self._sessions):
+            with self._noting_errors(session, f"Checking that {guest}_* is gone"):
+                while (left := self._names(session)) and time.monotonic() < deadline:
+                    time.sleep(POLL_SECONDS)
+                if left and session in replicas:
+                    self.removal.kept.append(
+                        f"The replica {session.node.endpoint} has {some_of(left)} until it has caught up."
+                    )
+                elif left:
+                    self.removal.failures.append(f"{session.node.endpoint} still has {some_of(left)}.")
+
+    def _names(self, session: Session) -> set[str]:
+        names = self._call(self._adapter.guest_names, session.db())
+        return {name for name in names if name.lower().startswith(self._adapter.guest_prefix)}
+
+    def _pulse(self, guest: str) -> object:
+        self._adapter.guest_prefix = f"{guest}_"
+        beats = set()
+        for session in self._sessions:
+            with suppress(Exception):  # it has no such table, or this endpoint is a secondary
+                beats.add(self._call(self._adapter.read_guest_heartbeat, session.db()))
+        return beats - {None} or None
+
+    @contextmanager
+    def _noting_errors(self, session: Session, doing: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  of any client library
+            self.removal.failures.append(self._sentence(session, doing, error))
+            if not session.is_connected:  # a second attempt with a wrong password may lock the account
+                self._sessions.remove(session)
+            session.disconnect()
+
+    def _sentence(self, session: Session, doing: str, error: Exception) -> str:
+        endpoint = session.node.endpoint
+        assert endpoint is not None
+        return f"{doing} through {endpoint} failed: {error_text(error, endpoint.scrub).removesuffix('.')}."
+
+
 def _clean(order: Mapping[str, Any]) -> Removal:
-    """Clean through each endpoint: after a promotion, each may have a copy of its own."""
     deployment = Deployment(**order["deployment"])
     system = attached(registry.find("systems", deployment.reference).value, deployment.settings)
     confine_to_endpoints(deployment.cluster(system))
-    adapter, call = deployment.adapter(system), Caller(CALL_SECONDS)
     if failure := _why_unable(system, order):
         return Removal(failures=[failure], is_possible=False)
-    removed, failures, refusals = set[str](), list[str](), list[str]()
-    for node in deployment.cluster(system):
-        assert node.endpoint is not None
-        session = Session(adapter, node, call)
-        try:
-            guests = [order["guest"]] if order["guest"] else _guests(call(adapter.guest_names, session.db()))
-            for guest in sorted(set(guests).difference(order.get("spared", ()))):
-                adapter.guest_prefix = f"{guest}_"
-                _remove(adapter, session, call, order.get("keys", ()))
-                removed.add(guest)
-        except Exception as error:  # noqa: BLE001  of any client library
-            text = error_text(error, node.endpoint.scrub).removesuffix(".")
-            sentence = f"Removing it through {node.endpoint} failed: {text}."
-            (refusals if isinstance(error, Failed) else failures).append(sentence)
-        session.disconnect()
-    # A replica refuses, and follows its primary.
-    return Removal(sorted(removed), failures if removed else failures + refusals)
+    cleaner = _Cleaner(system, deployment)
+    if order["guest"]:
+        cleaner.remove(order["guest"], order.get("keys", ()))
+    else:
+        cleaner.remove_leftovers(named=order["named"], live=order["live"])
+    cleaner.close()
+    return cleaner.removal
 
 
 def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
@@ -116,26 +209,12 @@ def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
     return ""
 
 
-def _guests(names: Collection[str]) -> set[str]:
-    """Return whose data some tables or keys are. What only looks like ours is left alone."""
-    prefixes = ("_".join(parts[:2]) for name in names if len(parts := name.split("_")) > 2)
-    return set(filter(is_guest_name, prefixes))
-
-
-def _remove(adapter: Any, session: Session, call: Caller, keys: Sequence[Any]) -> None:
-    if type(adapter).remove_guest is not Servers.remove_guest:
-        call(adapter.remove_guest, session.db())
-        return
-    for key in keys:
-        call(adapter.delete, session.db(), adapter.guest_prefix + key)
-
-
 def main() -> None:
     output = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # what an adapter prints is no part of the answer
     order = json.load(sys.stdin)
     sys.path[:] = order["path"]
-    json.dump(_clean(order), output)
+    json.dump(asdict(_clean(order)), output)
     output.flush()
     os._exit(0)  # without waiting for a library's threads
 

@@ -29,6 +29,7 @@ class GuestClients(AdapterClients):
 
     def _told(self, message: dict[str, Any]) -> None:
         if "connected" in message:
+            self._endpoints.remarks = tuple(message["connected"])
             self._endpoints.note_data()
             self._pipe.write({"set_up": True})
         elif "refused" in message:

@@ -18,6 +18,7 @@ def confine_to_endpoints(nodes: Sequence[ServerNode]) -> None:
 
     A driver may discover further members. A name is looked up anew, since a failover may move it.
     """
+    sockets = [node.endpoint.socket for node in nodes if node.endpoint and node.endpoint.socket]
 
     def is_named(host: str, port: int) -> bool:
         for node in nodes:
@@ -32,7 +33,8 @@ def confine_to_endpoints(nodes: Sequence[ServerNode]) -> None:
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event in ("socket.connect", "socket.sendto"):
             sock, address = arguments
-            if sock.family not in (socket.AF_INET, socket.AF_INET6) or not is_named(*address[:2]):
+            is_of_internet = sock.family in (socket.AF_INET, socket.AF_INET6)
+            if not (is_named(*address[:2]) if is_of_internet else address in sockets):
                 raise PermissionError(f"{address} is no endpoint of this run; name it with --at")
 
     sys.addaudithook(audit)

@@ -197,8 +197,10 @@ class Endpoints(Placement):
     def _remove_data(self) -> list[str]:
         """Return sentences on what is still there."""
         removal = remove_data(self.visit, self.written_keys())
-        left = [*self.visit.data_left(), *removal.failures]
-        if self._was_refused or not removal.is_possible:  # `splitbrain clean` could do no better
-            self.visit.has_data = False
-            self.visit.save()
-        return left
+        left = [*self.visit.data_left(), *removal.failures] if removal.failures else []
+        self.visit.was_found = removal.was_found
+        # After a refusal, or without the means, `splitbrain clean` could do no better.
+        is_hopeless = (self._was_refused and not removal.was_found) or not removal.is_possible
+        self.visit.has_data = bool(removal.failures) and not is_hopeless
+        self.visit.save()
+        return [*left, *removal.kept]

@@ -9,21 +9,25 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 from msgspec import Meta, Struct
 
 from ...errors import UsageError
+from ...guests.hazards import hazards_in
 from ...plugins.allowed_code import allowed_urls, allowing, is_named_by_user
-from ...support.guests import PASSWORD, Endpoint, remember_secrets
+from ...support.guests import PASSWORD, Endpoint
 from ...support.typed_json import from_json, load_text, parse_toml, to_json
-from ..builds import AT, CHECK, COMMANDS, LOAD, STEPS_OF_A_FAULT
+from ..builds import ACCEPT, AT, CHECK, COMMANDS, LOAD, RECOVERY, STEPS_OF_A_FAULT
+from .urls import OF_LIBPQ, endpoints_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 MAX_ENDPOINTS = 16
+MAX_RECOVERY_SECONDS = 3600
 COMMAND_SECONDS = 60.0
 MIN_PASSWORD_CHARACTERS = 6
 """A shorter one may be in a command by chance."""
@@ -65,6 +69,16 @@ def commands_of(settings: Mapping[str, Any]) -> dict[str, Commands]:
     return from_json(dict[str, Commands], given, COMMANDS)
 
 
+def recovery_of(settings: Mapping[str, Any]) -> float | None:
+    """Return the seconds that the user gives the system to recover, if any. Raises UsageError."""
+    if RECOVERY not in settings:
+        return None
+    with suppress(TypeError, ValueError):
+        if 0 < (seconds := float(settings[RECOVERY])) <= MAX_RECOVERY_SECONDS:
+            return seconds
+    raise UsageError(f"--recovery takes seconds, up to {MAX_RECOVERY_SECONDS:,}, not {settings[RECOVERY]!r}.")
+
+
 def pinned(settings: Mapping[str, Any]) -> dict[str, str]:
     """Return the settings that a run stores in place of those that were typed.
 
@@ -81,6 +95,10 @@ def pinned(settings: Mapping[str, Any]) -> dict[str, str]:
     for command in (*own, *(text for fault in faults.values() for text in fault.values())):
         _check_has_no_password(str(command), endpoints)
     found = {AT: " ".join(endpoint.url for endpoint in endpoints)}
+    if ACCEPT in settings:
+        found[ACCEPT] = ",".join(hazards_in([str(settings[ACCEPT])]))
+    if RECOVERY in settings:
+        found[RECOVERY] = f"{recovery_of(settings):g}"
     if faults:
         found[COMMANDS] = json.dumps(faults)
         commands_of(found)
@@ -88,12 +106,13 @@ def pinned(settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _checked_endpoints(urls: list[str]) -> list[Endpoint]:
-    if not 0 < len(urls) <= MAX_ENDPOINTS:
+    endpoints = [endpoint for url in urls for endpoint in endpoints_in(url)]
+    if not 0 < len(endpoints) <= MAX_ENDPOINTS:
         raise UsageError(f"--at takes a URL without blanks, and can be given up to {MAX_ENDPOINTS} times.")
-    endpoints = [remember_secrets(url) for url in urls]
     for endpoint in endpoints:
-        if not endpoint.host or "," in endpoint.host:
-            raise UsageError(f"{endpoint} has to name one host; repeat --at for each.")
+        # libpq may take its host from an option, a service file or the environment.
+        if not (endpoint.host or endpoint.socket or endpoint.scheme in OF_LIBPQ):
+            raise UsageError(f"{endpoint} has to name one host at least, as in http://db1:2379.")
         if sum(other.url == endpoint.url for other in endpoints) > 1:
             raise UsageError(f"{endpoint} is named twice; for more clients, use --concurrency.")
     return endpoints
@@ -140,7 +159,7 @@ def admit(settings: Mapping[str, Any]) -> None:
     """Raise `UsageError` if a file names these endpoints and commands, and the user didn't allow them."""
     if is_named_by_user():
         return
-    allowed = {remember_secrets(url).url for url in allowed_urls()}
+    allowed = {endpoint.url for url in allowed_urls() for endpoint in endpoints_in(url)}
     endpoints = endpoints_of(settings)
     if allowed.issuperset(endpoint.url for endpoint in endpoints):
         return
@@ -148,6 +167,8 @@ def admit(settings: Mapping[str, Any]) -> None:
     commands = [getattr(fault, step) for fault in faults for step in STEPS_OF_A_FAULT]
     commands += [settings.get(LOAD), settings.get(CHECK)]
     deeds = f"write to {' and '.join(map(str, endpoints))}"
+    if settings.get(ACCEPT):
+        deeds += f" with --accept {settings[ACCEPT]}"
     if quoted := [f"`{command}`" for command in commands if command]:
         deeds += f", and run {', '.join(quoted)} on this machine"
     options = shlex.join(allowing(endpoint.url for endpoint in endpoints))

@@ -11,7 +11,7 @@ from ...plugins.source_files import is_ours
 from ..adapter import Servers
 from ..builds import CHECK, LOAD
 from ..roles import ServerRole, clients_role, roles_of
-from .settings import commands_of, endpoints_of
+from .settings import commands_of, endpoints_of, recovery_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -83,6 +83,7 @@ def attached(system: type[Servers], settings: Mapping[str, Any]) -> type[Servers
         "tolerates": tuple(commands),
         "tolerated": classmethod(lambda _cls: tuple(commands)),
         "variations": {},
+        "recovery": recovery_of(settings) or guest.recovery,
         "defaults": defaults,
         "leads": Servers.leads,
         "remove_node": Servers.remove_node,

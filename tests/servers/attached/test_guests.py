@@ -41,8 +41,10 @@ def visited(request, require):
 def test_a_guest_leaves_neither_data_nor_its_password(visited, splitbrain, conclusive):
     system, host = visited
     before = host.contents()
+    # In a bucket with versions, MinIO's conditional puts are not linearizable (docs/bugs/minio.md).
+    options = ["--workload", "plain-objects"] if system == "s3" else []
     ended = conclusive(
-        lambda: splitbrain("run", system, "--at", host.url, "--time-limit", 2, "--json"),
+        lambda: splitbrain("run", system, "--at", host.url, *options, "--time-limit", 2, "--json"),
         lambda each: each.json,
     )
     assert ended.code == 0, ended

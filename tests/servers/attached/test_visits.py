@@ -1,5 +1,6 @@
 """What a run leaves on a running system however it ends, and who may contact one."""
 
+import json
 import shlex
 import signal
 from contextlib import suppress
@@ -14,7 +15,7 @@ from splitbrain.spec.keywords import run_options
 from splitbrain.support.guests import secrets_forgotten
 from splitbrain.testing import deploy
 
-from ..own_servers import PASSWORD, free_port
+from ..own_servers import PASSWORD, dead_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -82,6 +83,7 @@ def test_an_interrupted_run_ends_its_fault(splitbrain, store, wait_until, sent):
     assert "did not clean up" not in splitbrain("runs").err
 
 
+@pytest.mark.every_push
 def test_the_next_command_tells_what_a_killed_run_has_left(splitbrain, store, wait_until):
     process = under_a_fault(splitbrain, store, wait_until)
     process.kill()
@@ -95,14 +97,63 @@ def test_the_next_command_tells_what_a_killed_run_has_left(splitbrain, store, wa
     assert "did not clean up" not in splitbrain("runs").err
 
 
-@pytest.mark.nightly
-def test_clean_finds_what_another_machine_has_left(splitbrain, store, wait_until):
-    process = under_a_fault(splitbrain, store, wait_until)
-    assert "Removed" not in splitbrain("clean", "redis", "--at", store.url).out  # its run goes on
+@pytest.mark.every_push
+def test_clean_runs_no_ending_command_with_other_variables(splitbrain, store, wait_until):
+    fault = ["--begin=mark=touch on", "--end=mark=rm on; touch ended-$CLUSTER-$KUBECONFIG-$NEW"]
+    of_run = {"CLUSTER": "staging", "KUBECONFIG": "a", "API_KEY": "a-secret-key"}
+    process = splitbrain.start("run", "redis", "--at", store.url, *fault, **of_run)
+    wait_until((splitbrain.folder / "on").exists)
     process.kill()
     splitbrain.finish(process)
+    assert not splitbrain.files_with("a-secret-key")
+    elsewhere = splitbrain("clean", "--at", store.url, **of_run | {"CLUSTER": "production"})
+    assert (elsewhere.code, (splitbrain.folder / "on").exists()) == (2, True)
+    assert "because the run had other values of CLUSTER" in elsewhere.out
+    assert splitbrain("clean", **of_run | {"KUBECONFIG": "b", "NEW": "c", "TERM": "d"}).code == 0
+    assert [path.name for path in splitbrain.folder.glob("ended-*")] == ["ended-staging-a-"]
+
+
+@pytest.mark.every_push
+def test_another_machine_removes_a_run_only_once_it_is_dead(splitbrain, store, wait_until):
+    def from_another_machine():
+        return splitbrain(
+            "clean", "redis", "--at", store.url, XDG_STATE_HOME=str(splitbrain.folder / "other")
+        )
+
+    process = under_a_fault(splitbrain, store, wait_until)
+    assert "its run is still going on" in from_another_machine().out
+    process.kill()
+    splitbrain.finish(process)
+    assert "Removed splitbrain_" in from_another_machine().out
+    here = splitbrain("clean", "--at", store.url)
+    assert (here.code, "was not found" in here.out, "Removed" in here.out) == (2, True, False)
     assert "Forgotten" in splitbrain("clean", "--forget").out
-    assert "Removed splitbrain_" in splitbrain("clean", "redis", "--at", store.url).out
+
+
+def test_what_an_earlier_release_has_left_is_listed_and_removed_by_name(splitbrain, store):
+    import redis
+
+    old = "splitbrain_0123456789ab"
+    with redis.from_url(store.url) as db:
+        db.mset({f"{old}_ready": 0, f"{old}_alive": 1})
+    listed = splitbrain("clean", "redis", "--at", store.url)
+    assert (listed.code, f"add --name {old}" in listed.out, "Removed" in listed.out) == (0, True, False)
+    assert splitbrain("clean", "redis", "--at", store.url, "--name", old).out == f"Removed {old}_*.\n"
+
+
+def test_a_visit_of_an_earlier_release_runs_its_command_only_when_told_to(splitbrain, store):
+    undo = {"command": "touch ended", "timeout": 5, "folder": str(splitbrain.folder)}
+    visit = {"guest": "splitbrain_0123456789ab", "system": "redis", "endpoints": [store.public], "version": 1}
+    visit |= {"settings": {"server.at": store.public}, "has_data": False}
+    visit |= {"undo": {"mark-1": {**undo, "environment": {"SPLITBRAIN_URL": store.public}}}}
+    folder = splitbrain.folder / "state/splitbrain/visits"
+    folder.mkdir(parents=True)
+    (folder / f"{visit['guest']}.json").write_text(json.dumps(visit))
+    assert (splitbrain("clean").code, (splitbrain.folder / "ended").exists()) == (2, False)
+    assert (splitbrain("clean", "--this-environment").code, (splitbrain.folder / "ended").exists()) == (
+        0,
+        True,
+    )
 
 
 @pytest.mark.nightly
@@ -116,6 +167,7 @@ def test_an_ending_command_that_fails_or_hangs_is_no_pass(splitbrain, store):
     assert "`sleep 600` has yet to end it" in splitbrain("runs").err
 
 
+@pytest.mark.every_push
 def test_a_stored_run_needs_allow(splitbrain, store):
     (splitbrain.folder / "wrong.py").write_text(WRONG)
     options = ["--at", store.url, *MARK, "--faults", "none", "--time-limit", 1, "--json"]
@@ -170,12 +222,18 @@ def test_it_works_from_python_and_from_a_campaign(splitbrain, store, monkeypatch
     assert not splitbrain.files_with(PASSWORD)
 
 
-@pytest.mark.nightly
-def test_an_adapter_reaches_only_its_endpoints(splitbrain, store):
+@pytest.fixture
+def dead():
+    with dead_port() as port:
+        yield port
+
+
+@pytest.mark.every_push
+def test_an_adapter_reaches_only_its_endpoints(splitbrain, store, dead):
     (splitbrain.folder / "curious.py").write_text(
         "import socket\nfrom splitbrain.servers.adapters.valkey import Redis\n\nclass Curious(Redis):\n"
         "    def connect(self, node, timeout):\n"
-        f"        socket.create_connection(('127.0.0.1', {free_port()}))\n"
+        f"        socket.create_connection(('127.0.0.1', {dead}))\n"
     )
     ended = splitbrain("run", "./curious.py:Curious", "--at", store.url)
     assert ended.code == 64
@@ -183,8 +241,8 @@ def test_an_adapter_reaches_only_its_endpoints(splitbrain, store):
 
 
 @pytest.mark.nightly
-def test_an_endpoint_that_is_down_or_a_missing_right_is_said_before_the_run(splitbrain, store):
-    down = f"redis://127.0.0.1:{free_port()}"
+def test_an_endpoint_that_is_down_or_a_missing_right_is_said_before_the_run(splitbrain, store, dead):
+    down = f"redis://127.0.0.1:{dead}"
     for url, said in (
         (down, f"Connecting to {down} failed"),
         (store.url.replace("ann", "bob", 1), "can't be created"),

@@ -1,0 +1,94 @@
+"""Decides which data at an endpoint may be removed, when no record on this machine vouches for it.
+
+Data is removed if it is provably ours, and its run is dead:
+
+    its name has the check digits of `new_guest_name`,
+    it has a *pulse*, which is something that only we write, and that a live run keeps changing,
+    and that pulse has stood still for `SILENCE_SECONDS`.
+
+Releases up to 0.6.0 made names without check digits. Such data is removed only if the user names it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import UsageError
+from ..support.guests import guest_of, has_check_digits
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable
+
+OPTION = "--name"
+SILENCE_SECONDS = 8.0
+"""A run beats once a second, but may first have to give up on an endpoint or two."""
+SAMPLE_SECONDS = 0.05
+NAMES_SHOWN = 3
+
+
+class Triage(NamedTuple):
+    """The guests whose data may be removed, and a sentence on each of the others."""
+
+    removable: list[str]
+    kept: list[str]
+
+
+def by_guest(names: Iterable[str]) -> dict[str, list[str]]:
+    """Group the tables or keys whose names have the form of ours."""
+    grouped = defaultdict(list)
+    for name in sorted(set(names)):
+        if guest := guest_of(name):
+            grouped[guest].append(name)
+    return dict(grouped)
+
+
+def guests_named(words: Iterable[str]) -> list[str]:
+    """Return the guests that the values of `--name` mean. Raises UsageError."""
+    guests = []
+    for word in words:
+        guests.append(guest_of(word.rstrip("_*")))
+        if not guests[-1]:
+            raise UsageError(f"{OPTION} takes splitbrain_ and twelve hexadecimal digits, not {word!r}.")
+    return guests
+
+
+def some_of(names: Collection[str]) -> str:
+    """Return the first few names, and how many more there are."""
+    more = f" and {len(names) - NAMES_SHOWN:,} more" if len(names) > NAMES_SHOWN else ""
+    return ", ".join(sorted(names)[:NAMES_SHOWN]) + more
+
+
+def triage(
+    names: Iterable[str], pulse: Callable[[str], object], *, named: Collection[str], live: Collection[str]
+) -> Triage:
+    """Sort out some tables or keys. `pulse` returns that of a guest, or None if it has none.
+
+    `named` are the guests that the user vouches for, and `live` those that are known to be running.
+    """
+    found = by_guest(names)
+    candidates = [each for each in found if each not in live and (each in named or has_check_digits(each))]
+    first = {guest: pulse(guest) for guest in candidates}
+    changed = _changing({guest: value for guest, value in first.items() if value is not None}, pulse)
+    removable, kept = [], []
+    for guest, own in found.items():
+        if guest in live or guest in changed:
+            kept.append(f"Left alone, because its run is still going on: {some_of(own)}.")
+        elif guest in named or first.get(guest) is not None:
+            removable.append(guest)
+        else:
+            kept.append(
+                f"Left alone, because only its name looks like ours: {some_of(own)}. If an earlier release "
+                f"has left it, add {OPTION} {guest}."
+            )
+    return Triage(removable, kept)
+
+
+def _changing(first: dict[str, object], pulse: Callable[[str], object]) -> set[str]:
+    changed: set[str] = set()
+    deadline = time.monotonic() + SILENCE_SECONDS
+    while len(changed) < len(first) and time.monotonic() < deadline:
+        time.sleep(SAMPLE_SECONDS)
+        changed |= {guest for guest, value in first.items() if guest not in changed and pulse(guest) != value}
+    return changed

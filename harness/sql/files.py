@@ -1,0 +1,66 @@
+"""Databases that are files. A *stand-in* is a new file of ours, which is tested in place of the owner's."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ..support.guests import Endpoint
+    from .engines import Engine
+
+STAND_IN = "scratch.db"
+"""Its name, in a folder that has the guest's name."""
+
+
+def is_temporary(engine: Engine, endpoint: Endpoint) -> bool:
+    """Return whether a URL names no database, but asks for a new one, as `sqlite:` does."""
+    return engine.in_a_file and not endpoint.host and endpoint.path.lstrip("/") in ("", ":memory:")
+
+
+def file_of(endpoint: Endpoint) -> Path:
+    """Return the file that a URL names. Raises UsageError if its folder doesn't exist."""
+    file = Path(endpoint.address + endpoint.path)
+    if not file.parent.is_dir():
+        raise UsageError(f"Can't open {endpoint}: the folder {file.parent} does not exist.")
+    return file
+
+
+@contextmanager
+def located(engine: Engine, endpoint: Endpoint, guest: str) -> Iterator[Endpoint]:
+    """Yield the endpoint to connect to. Of a file that is a stand-in beside it, where the engine allows."""
+    if not engine.in_a_file:
+        yield endpoint
+        return
+    file = None if is_temporary(engine, endpoint) else file_of(endpoint)
+    if file is not None and file.exists() and not engine.can_stand_in(file):
+        yield replace(endpoint, path=str(file))
+        return
+    folder = (Path(tempfile.gettempdir()) if file is None else file.parent) / guest
+    try:
+        folder.mkdir(0o700)
+    except OSError as error:
+        raise UsageError(f"Can't create a scratch file in {folder.parent}: {error.strerror}.") from None
+    try:
+        if file is not None and file.exists():
+            engine.make_stand_in(file, folder / STAND_IN)
+        yield replace(endpoint, path=str(folder / STAND_IN))
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def is_stand_in(folder: Path) -> bool:
+    """Return whether a folder holds a stand-in with its journals, and nothing else."""
+    return (
+        folder.is_dir()
+        and not folder.is_symlink()
+        and all(each.name.startswith(STAND_IN) for each in folder.iterdir())
+    )

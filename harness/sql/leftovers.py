@@ -1,0 +1,144 @@
+"""Drops the tables, and removes the stand-ins, that a killed `splitbrain sql` has left."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from contextlib import ExitStack
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import UndecidedError, UsageError
+from ..guests.hazards import Inspection
+from ..guests.leftovers import by_guest, some_of, triage
+from ..plugins import registry
+from ..support.guests import Endpoint, guest_of
+from ..support.visits import all_visits
+from .connection import Connection, StatementError
+from .files import file_of, is_stand_in, is_temporary
+from .guest import Side
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from pathlib import Path
+
+    from ..support.visits import Visit
+    from .engines import Engine
+
+_SCRATCH_TABLE = re.compile(r"splitbrain_[0-9a-f]{12}(_\d+)?", re.IGNORECASE)
+
+
+class Cleaned(NamedTuple):
+    """What was `dropped` and is gone, and sentences on what was `kept`."""
+
+    dropped: list[str]
+    kept: list[str]
+
+
+def remove_leftovers(
+    engine: Engine, endpoint: Endpoint, *, named: Collection[str] = (), accepted: Collection[str] = ()
+) -> Cleaned:
+    """Drop the tables of each guest that is dead, and provably ours or `named`.
+
+    Raises:
+        UsageError: the endpoint can't be reached, or refuses.
+        UndecidedError: a table is still there.
+    """
+    with ExitStack() as stack:
+        dead, live = dict[str, "Visit"](), list[str]()
+        for visit in all_visits():
+            if not visit.claim():
+                live.append(visit.guest)
+                continue
+            stack.callback(visit.release)
+            if visit.engine:
+                dead[visit.guest] = visit
+        place = _Place(engine, endpoint, accepted, stack)
+        names = place.names()
+        recorded = by_guest(names).keys() & dead.keys()
+        others = [name for name in names if guest_of(name) not in recorded]
+        removable, kept = triage(others, place.pulse, named=named, live=live)
+        dropped = place.remove({*recorded, *removable})
+        for guest in recorded:
+            dead[guest].has_data = False
+        if rest := [name for name in place.names() if guest_of(name) in (*recorded, *removable)]:
+            kept.append(f"Left alone, because `splitbrain sql` makes no such table: {some_of(rest)}.")
+        return Cleaned(dropped, kept)
+
+
+def drop_tables_of(visit: Visit) -> list[str]:
+    """Drop what a visit of this machine has left, and return its names. Raises as `remove_leftovers` does."""
+    engine = registry.find("engines", visit.engine).make()
+    with ExitStack() as stack:
+        place = _Place(engine, Endpoint.parse(visit.endpoints[0]), visit.settings.get("accept", ()), stack)
+        return place.remove([visit.guest])
+
+
+class _Place:
+    """A database, and the folder of its file if it has one."""
+
+    def __init__(
+        self, engine: Engine, endpoint: Endpoint, accepted: Collection[str], stack: ExitStack
+    ) -> None:
+        self._engine, self._endpoint, self._accepted, self._stack = engine, endpoint, accepted, stack
+        self._admin: Connection | None = None
+        self._folder: Path | None = None
+        self._exists = not is_temporary(engine, endpoint)
+        if engine.in_a_file and self._exists:
+            file = file_of(endpoint)
+            self._endpoint, self._folder = replace(endpoint, path=str(file)), file.parent
+            self._exists = file.exists()
+
+    def names(self) -> list[str]:
+        return [*self._stand_ins(), *self._tables()]
+
+    def pulse(self, guest: str) -> object:
+        """Return the rows of a guest's tables, which each trial changes. None if they lack our columns."""
+        try:
+            if folder := self._stand_ins().get(guest):
+                return sorted((file.name, file.stat().st_mtime_ns) for file in folder.iterdir())
+            tables = self._scratch_tables([guest])
+            rows = [(name, self._connection().rows(f"SELECT id, k, v FROM {name}")) for name in tables]
+        except (StatementError, FileNotFoundError):
+            return None
+        return [(name, sorted(map(str, own))) for name, own in rows] or None
+
+    def remove(self, guests: Collection[str]) -> list[str]:
+        """Remove what some guests have left, check that it is gone, and return its names."""
+        folders = {guest: folder for guest, folder in self._stand_ins().items() if guest in guests}
+        for folder in folders.values():
+            shutil.rmtree(folder)
+        others = set(guests).difference(folders)
+        tables = self._scratch_tables(others) if others else []
+        if not tables:
+            return sorted(folders)
+        inspection = Inspection(self._endpoint, connections=1, accepted=self._accepted)
+        self._engine.inspect_role(self._connection().rows, inspection)
+        inspection.conclude()
+        try:
+            for table in tables:
+                self._connection().run_or_cancel(f"DROP TABLE {table}")
+        except StatementError as error:
+            raise UsageError(f"Can't remove {some_of(tables)} from {self._endpoint}: {error}.") from None
+        if left := self._scratch_tables(others):
+            raise UndecidedError(f"{self._endpoint} still has {some_of(left)}.")
+        return sorted([*folders, *tables])
+
+    def _connection(self) -> Connection:
+        """Connect when it is first needed: DuckDB's owner can't open the file meanwhile."""
+        self._admin = self._admin or Side(self._engine, self._endpoint, self._stack).admin
+        return self._admin
+
+    def _stand_ins(self) -> dict[str, Path]:
+        found = self._folder.glob("splitbrain_*") if self._folder else ()
+        return {each.name: each for each in found if guest_of(each.name) == each.name and is_stand_in(each)}
+
+    def _tables(self) -> list[str]:
+        try:
+            return [row[0] for row in self._connection().rows(self._engine.tables)] if self._exists else []
+        except StatementError as error:
+            raise UsageError(f"Can't list the tables of {self._endpoint}: {error}.") from None
+
+    def _scratch_tables(self, guests: Collection[str]) -> list[str]:
+        names = {name for name in self._tables() if _SCRATCH_TABLE.fullmatch(name)}
+        return sorted(name for name in names if guest_of(name) in guests)
