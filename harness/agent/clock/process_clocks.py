@@ -83,7 +83,7 @@ CLOCK_REALTIME_COARSE = 5
 SKIPPABLE, BEING_SKIPPED = 1, 2
 OBSTACLES = (
     "",
-    "a socket has a timeout that the kernel keeps (SO_RCVTIMEO)",
+    "a socket has a timeout that the kernel keeps (SO_RCVTIMEO or SO_SNDTIMEO)",
     "a timer of the kernel's can't be moved",
     "more than 2,048 threads wait with a timeout",
 )

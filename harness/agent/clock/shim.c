@@ -94,11 +94,14 @@ static void substitute_vdso(void) {
     }
 }
 
+static void adopt_alarm(void); /* in `timers.c` */
+
 __attribute__((constructor)) static void find_clocks(void) {
     clocks = map("SPLITBRAIN_CLOCK", NULL, PROT_READ);
     evidence = map("SPLITBRAIN_CLOCK_READ", NULL, PROT_READ | PROT_WRITE);
     read_under = evidence ? &evidence->read_under : NULL;
     substitute_vdso();
+    adopt_alarm();
 }
 
 /* Whether this process has read each of its clocks here. A program may also get the true ones past this library. */

@@ -255,6 +255,51 @@ unsigned alarm(unsigned seconds) {
     return former.it_value.tv_sec + (former.it_value.tv_usec > 0);
 }
 
+useconds_t ualarm(useconds_t first, useconds_t interval) {
+    struct itimerval former = {0};
+    if (own_setitimer(ITIMER_REAL, &(struct itimerval){{0, interval}, {0, first}}, &former))
+        return -1;
+    return former.it_value.tv_sec * 1000000 + former.it_value.tv_usec;
+}
+
+/* An alarm may have been set past this library, or before an exec. Only its own process can see it, so it is looked
+   for when a program starts, and before each wait for a signal. */
+static void adopt_alarm(void) {
+    if (!may_skip())
+        return;
+    HOLD_SIGNALS;
+    lock_timers();
+    if (kept_by != getpid() || !find_timer(timers, ALARM, 0))
+        keep(ALARM, 0);
+    unlock_timers();
+}
+
+#define ADOPTING(name, parameters, ...)                                                                                \
+    int name parameters {                                                                                              \
+        NEXT(name);                                                                                                    \
+        adopt_alarm();                                                                                                 \
+        return next(__VA_ARGS__);                                                                                      \
+    }
+
+ADOPTING(pause, (void))
+ADOPTING(sigsuspend, (const sigset_t *mask), mask)
+ADOPTING(sigwait, (const sigset_t *signals, int *signal), signals, signal)
+ADOPTING(sigwaitinfo, (const sigset_t *signals, siginfo_t *info), signals, info)
+
+/* For the function `syscall`: a timer that a call may have set has to be kept, or named. */
+static void after_system_call(long number) {
+    int error = errno;
+#ifdef SYS_alarm
+    if (number == SYS_alarm)
+        adopt_alarm();
+#endif
+    if (number == SYS_setitimer)
+        adopt_alarm();
+    if (number == SYS_timer_settime && may_skip())
+        evidence->obstacle = KERNEL_TIMER;
+    errno = error;
+}
+
 /* Sockets. TCP's own timers stay true. So Nagle's algorithm is off: while it held a request back for 40 ms, both ends would
    sleep, and seconds would be skipped. A connection that is accepted inherits that from its listener. */
 
@@ -273,7 +318,8 @@ int setsockopt(int file, int level, int name, const void *value, socklen_t size)
         return next(file, level, name, &(int){1}, sizeof(int));
     int result = next(file, level, name, value, size);
     const struct timeval *timeout = value;
-    if (!result && may_skip() && level == SOL_SOCKET && name == SO_RCVTIMEO && (timeout->tv_sec || timeout->tv_usec))
+    int is_timeout = level == SOL_SOCKET && (name == SO_RCVTIMEO || name == SO_SNDTIMEO);
+    if (!result && may_skip() && is_timeout && (timeout->tv_sec || timeout->tv_usec))
         evidence->obstacle = SOCKET_TIMEOUT;
     return result;
 }

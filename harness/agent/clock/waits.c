@@ -25,6 +25,8 @@
 enum { WAIT = 0, WAKE = 1, LOCK_PI = 6, WAIT_BITSET = 9, WAIT_REQUEUE_PI = 11, LOCK_PI2 = 13, COMMAND = 127, BY_WALL = 256 };
 enum { EPOLL_PWAIT2 = 441 }; /* the number of this system call on every architecture that we run on */
 
+static void after_system_call(long number); /* in `timers.c` */
+
 /* The C library rejects an invalid timeout itself. */
 static int is_convertible(const struct timespec *time) {
     return time && time->tv_sec >= 0 && time->tv_sec < LONGEST / SECOND && time->tv_nsec >= 0 && time->tv_nsec < SECOND;
@@ -376,8 +378,11 @@ long syscall(long number, ...) {
         return epoll_pwait2(a[0], (struct epoll_event *)a[1], a[2], deadline, (const sigset_t *)a[4]);
     if (command == WAIT)
         return next(number, a[0], a[1], a[2], TRUE_DURATION(deadline), a[4], a[5]);
-    if (command != WAIT_BITSET && command != WAIT_REQUEUE_PI && command != LOCK_PI && command != LOCK_PI2)
-        return next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+    if (command != WAIT_BITSET && command != WAIT_REQUEUE_PI && command != LOCK_PI && command != LOCK_PI2) {
+        result = next(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+        after_system_call(number);
+        return result;
+    }
     clockid_t clock = a[1] & BY_WALL || command == LOCK_PI ? CLOCK_REALTIME : CLOCK_MONOTONIC;
     BEGIN_WAIT;
     do

@@ -1,7 +1,8 @@
-"""Tells from /proc/PID/task/TID/syscall whether a sleeping thread will be woken by a timeout.
+"""Tells from /proc/PID/task/TID/syscall whether a sleeping thread's wait is known to be safe to skip through.
 
-That file has the number of the call, its six arguments, the stack pointer and the program counter. The table
-follows the section 2 pages of Linux's manual.
+That file has the number of the call, its six arguments, the stack pointer and the program counter. A wait
+is safe if no timer of the kernel's will end it. The tables list the calls of which we know when that is so,
+after the section 2 pages of Linux's manual, socket(7) and termios(3). Any other call is not safe.
 """
 
 from __future__ import annotations
@@ -11,22 +12,25 @@ import platform
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from .descriptors import kind_with_a_timeout
+
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
 
 class Call(NamedTuple):
-    """A system call that can have a timeout, and which argument has it."""
+    """A system call that can wait, and which argument has its timeout or its file descriptor."""
 
     name: str
     x86_64: int
     aarch64: int | None
-    argument: int
+    argument: int = 0
     is_milliseconds: bool = False
     """Otherwise the argument points to the seconds, or is null."""
 
 
-CALLS = (
+TIMED = (
     Call("poll", 7, None, 2, is_milliseconds=True),
     Call("epoll_wait", 232, None, 3, is_milliseconds=True),
     Call("epoll_pwait", 281, 22, 3, is_milliseconds=True),
@@ -49,34 +53,81 @@ CALLS = (
     Call("io_uring_enter", 426, 426, 2),  # any wait: a timeout may be among the requests in its ring
     Call("restart_syscall", 219, 128, 2),  # goes on with a poll, a sleep or a timed futex after a pause
 )
+ON_FILES = (
+    *(Call("read", 0, 63), Call("readv", 19, 65), Call("pread64", 17, 67), Call("preadv2", 327, 286)),
+    *(Call("write", 1, 64), Call("writev", 20, 66), Call("pwrite64", 18, 68), Call("pwritev2", 328, 287)),
+    *(
+        Call("recvfrom", 45, 207),
+        Call("recvmsg", 47, 212),
+        Call("accept", 43, 202),
+        Call("accept4", 288, 242),
+    ),
+    *(
+        Call("sendto", 44, 206),
+        Call("sendmsg", 46, 211),
+        Call("sendmmsg", 307, 269),
+        Call("connect", 42, 203),
+    ),
+    Call("sendfile", 40, 71),
+)
+"""Whether these have a timeout depends on the file."""
+UNTIMED = (
+    *(
+        Call("pause", 34, None),
+        Call("rt_sigsuspend", 130, 133),
+        Call("wait4", 61, 260),
+        Call("waitid", 247, 95),
+    ),
+    *(Call("clone", 56, 220), Call("clone3", 435, 435), Call("vfork", 58, None), Call("execve", 59, 221)),
+    *(Call("semop", 65, 193), Call("msgsnd", 69, 189), Call("msgrcv", 70, 188)),
+    *(Call("flock", 73, 32), Call("fcntl", 72, 25), Call("open", 2, None), Call("openat", 257, 56)),
+    *(Call("fsync", 74, 82), Call("fdatasync", 75, 83)),
+)
+"""These wait for a signal, a child, a lock, the other end of a pipe, or a slow disk of ours."""
 MACHINES = ("x86_64", "aarch64")
 FOREVER_SECONDS = (1 << 62) // 10**9
 """The clock library takes a timeout of this length for none, as in `sleep infinity`."""
 NEGATIVE = 1 << 31
 
 IS_KNOWN_MACHINE = platform.machine() in MACHINES
-_BY_NUMBER = {b"%d" % number: call for call in CALLS if (number := getattr(call, platform.machine(), None))}
+_TIMED, _ON_FILES, _UNTIMED = (
+    {
+        b"%d" % number: call
+        for call in calls
+        if (number := getattr(call, platform.machine(), None)) is not None
+    }
+    for calls in (TIMED, ON_FILES, UNTIMED)
+)
 
 
-def timed_call(line: bytes) -> Call | None:
-    """Return the call that a thread is in, if it was given a timeout."""
-    number, *arguments = line.split() or [b""]
-    call = _BY_NUMBER.get(number)
-    if call is None or not int(arguments[-1], 16):  # the kernel's own workers have no program counter
-        return None
-    timeout = int(arguments[call.argument], 16)
+def why_unsafe(thread: Path, line: bytes) -> str:
+    """Say why a timer may end the wait of a thread, as a clause, or return "" if none can."""
+    number, *words = line.split() or [b"-1"]
+    # It is in no call, as after a page fault; or it is a worker of the kernel's, without a program counter.
+    if number == b"-1" or not int(words[-1], 16) or number in _UNTIMED:
+        return ""
+    arguments = [int(word, 16) for word in words]
+    if call := _TIMED.get(number):
+        if not _has_timeout(call, arguments) or _is_endless(thread, call, arguments):
+            return ""
+        return f"waits in {call.name}() with a timeout that the clock library did not see"
+    if call := _ON_FILES.get(number):
+        kind = kind_with_a_timeout(thread, arguments[call.argument])
+        return kind and f"waits in {call.name}() on {kind}"
+    return f"waits in system call {number.decode()}, which is not known to be safe"
+
+
+def _has_timeout(call: Call, arguments: Sequence[int]) -> bool:
+    timeout = arguments[call.argument]
     if call.name == "restart_syscall":  # only a poll is resumed in this way without having a timeout
-        return None if timeout % (2 * NEGATIVE) == 2 * NEGATIVE - 1 else call
-    if call.is_milliseconds:
-        return None if timeout & NEGATIVE else call
-    return call if timeout else None
+        return timeout % (2 * NEGATIVE) != 2 * NEGATIVE - 1
+    return not timeout & NEGATIVE if call.is_milliseconds else bool(timeout)
 
 
-def is_endless(thread: Path, line: bytes, call: Call) -> bool:
+def _is_endless(thread: Path, call: Call, arguments: Sequence[int]) -> bool:
     """Return whether the timeout of a call is one of centuries."""
     if call.is_milliseconds or call.name == "io_uring_enter":
         return False
-    arguments = [int(word, 16) for word in line.split()[1:]]
     # A resumed call still has its arguments, but not its number. `clock_nanosleep` is the likely one.
     with suppress(OSError, OverflowError), (thread / "mem").open("rb", buffering=0) as memory:
         seconds = os.pread(memory.fileno(), 8, arguments[call.argument])

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ...agent import process_tree
 from ...agent.clock.process_clocks import LIBRARY
-from .sleeps import is_endless, timed_call
+from .sleeps import why_unsafe
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping
@@ -64,15 +64,9 @@ class Thread:
             return "" if self.state in GONE else "can't be inspected by this user"
         if line.startswith(b"running"):
             return RUNNING
-        call = timed_call(line)
-        if call is None or sleepers.get(self.own_id) == "":
+        if sleepers.get(self.own_id) == "" or not (why := why_unsafe(self.path, line)):
             return ""
-        if self.state in PAUSED or self.program in SUPERVISORS or is_endless(self.path, line, call):
-            return ""
-        return (
-            sleepers.get(self.own_id)
-            or f"waits in {call.name}() with a timeout that the clock library did not see"
-        )
+        return "" if self.state in PAUSED or self.program in SUPERVISORS else sleepers.get(self.own_id) or why
 
     def close(self) -> None:
         os.close(self._stat)

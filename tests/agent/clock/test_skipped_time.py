@@ -79,6 +79,24 @@ print(ticks)
     assert after_skips(start, program, 5500) == ["6"]
 
 
+HAS_KEEPER = "import os; print(len(os.listdir('/proc/self/task')) > 1)"
+
+
+@pytest.mark.parametrize(
+    ("alarm", "is_kept"),
+    [
+        ("pass", False),
+        ("libc.ualarm(900_000, 0)", True),
+        ("past_the_library.alarm(999); signal.raise_signal(10); signal.sigwait([10])", True),
+        (f"signal.alarm(999); os.execv(sys.executable, [sys.executable, '-S', '-c', {HAS_KEEPER!r}])", True),
+    ],
+    ids=["none", "ualarm", "past-the-library", "before-an-exec"],
+)
+def test_an_alarm_is_kept_however_it_was_set(start, alarm, is_kept):
+    program = f"signal.pthread_sigmask(signal.SIG_BLOCK, [10, signal.SIGALRM]); {alarm}; {HAS_KEEPER}"
+    assert after_skips(start, program) == [str(is_kept)]
+
+
 def test_a_timer_of_processor_time_is_not_skipped(start):
     program = """
 timer, left = ctypes.c_void_p(), ctypes.create_string_buffer(32)
@@ -149,6 +167,16 @@ def sleep_of(start, wait_until, *command):
             ),
             "has set a timerfd past the clock library",
         ),
+        ("import socket; pair = socket.socketpair(); pair[0].recv(1)", ""),
+        (
+            (
+                "import socket; pair = socket.socketpair(); past_the_library.setsockopt(pair[0].fileno(), 1, "
+                "socket.SO_SNDTIMEO, struct.pack('2q', 999, 0), 16); pair[0].sendall(bytes(10**7))"
+            ),
+            "sendto() on a socket with a timeout that the kernel keeps",
+        ),
+        ("pair = os.openpty(); os.read(pair[1], 1)", "which may have a timeout"),
+        ("pipes = os.pipe(), os.pipe(); os.splice(pipes[0][0], pipes[1][1], 1)", "is not known to be safe"),
     ],
 )
 def test_a_sleep_is_no_proof_if_it_has_a_timeout_that_was_not_announced(start, wait_until, wait, why):
