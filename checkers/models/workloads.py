@@ -95,6 +95,12 @@ class GSet(WorkloadModel):
         return super().complaint(call) or (list_complaint(call) if is_list else None)
 
 
+class PromptSet(GSet):
+    """The `g-set` of a system that claims to be linearizable. Even its first final reads must be complete."""
+
+    checked_by: ClassVar[str] = f"{_CHECKERS}.sets:check_prompt_set"
+
+
 class Broadcast(GSet):
     """A `g-set` of messages."""
 

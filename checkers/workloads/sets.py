@@ -1,7 +1,11 @@
 """Eventually consistent sets: Maelstrom's broadcast and g-set, and Jepsen's set and set-full.
 
 An element is *known* from the moment its add was acknowledged or some read returned it. A read that begins
-later and lacks it is *stale*. That is allowed, except for a final read: there the element is *lost*.
+later and lacks it is *stale*. That is allowed, except for a final read. There the element is
+
+    lost      if no later read has it, and no client's last read either,
+    missing   if some do, but this was the client's last read: its node has not converged, or
+    late      if some do, and the client has read again. That is allowed, unless the set is linearizable.
 
 This is stricter than Jepsen's set-full in two ways. That checker looks only at the last of the final reads,
 so it passes a cluster in which other nodes never get an element. It also ignores elements that were never
@@ -26,6 +30,9 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 
+LOST, MISSING, LATE = "lost-write", "missing-elements", "late-elements"
+
+
 class _Known(NamedTuple):
     """An element, and the first operation to complete that proves it is in the set."""
 
@@ -33,34 +40,87 @@ class _Known(NamedTuple):
     by: Operation
 
 
-def check_set(subject: Subject) -> Report:
-    """Final reads have every known element, and no read has an element that was never added."""
+def check_set(subject: Subject, *, allows_lateness: bool = True) -> Report:
+    """Each client's last read has every known element, and no read has an element that was never added."""
     adds = [each for each in subject.operations if not each.f.endswith("read")]
     reads = [each for each in subject.operations if each.f.endswith("read") and each.status == "ok"]
     finals = final_reads(subject, reads)
     known, anomalies = _known_elements(subject, adds, reads)
     anomalies += _duplicates(subject, adds, reads)
-    final = {read.index for read in finals}
-    stale: set[Hashable] = set()
-    losses = []
-    reported: list[set[Hashable]] = []  # final reads that lack the same elements show one loss
-    for read, missing in _missing_elements(subject, reads, known):
-        if read.index in final and missing and missing not in reported:
-            reported.append(missing)
-            losses.append(_loss(read, [known[each] for each in known if each in missing], len(known)))
-        stale |= missing
     if not finals:
         untested = f"no {'final ' if reads else ''}read succeeded, so a lost element would not have been seen"
         return Report(anomalies, untested=untested)
+    final, stale = {read.index for read in finals}, set[Any]()
+    gaps = []
+    for read, missing in _missing_elements(subject, reads, known):
+        stale |= missing
+        if read.index in final and missing:
+            gaps.append((read, missing))
+    last = _last_reads(subject, finals)
+    found = _anomalies_of_gaps(subject, gaps, reads, last, known) if gaps else []
+    late = [each for each in found if each.name == LATE]
     checked = sum(end_of(each.by) < finals[-1].invoke for each in known.values())
-    which = f"the {counted(len(finals), 'final read')}" if len(finals) > 1 else named(finals[0])
+    last = last or finals
+    which = f"the {counted(len(last), 'final read')}" if len(last) > 1 else named(last[0])
     summary = f"no element was lost: {which} returned all {checked:,} known elements."
     if stale:
-        late = [known[each].value for each in known if each in stale]
-        lacked = f"{counted(len(late), 'element')}: {some_of(late)}"
-        summary += f" Earlier reads, which may be stale, lacked {lacked}."
+        values = [known[each].value for each in known if each in stale]
+        lacked = f"{counted(len(values), 'element')}: {some_of(values)}"
+        summary += (
+            f" Some were late: the final reads had to be repeated, and earlier reads lacked {lacked}."
+            if late
+            else f" Earlier reads, which may be stale, lacked {lacked}."
+        )
     untested = "" if checked else "no element was added before the last read, so no loss could be seen"
-    return Report([*losses, *anomalies], summary, untested)
+    others = [each for each in found if each.name != LATE]
+    return Report([*others, *anomalies, *(() if allows_lateness else late)], summary, untested)
+
+
+def check_prompt_set(subject: Subject) -> Report:
+    """The same for a system that claims to be linearizable, where no element may be late."""
+    return check_set(subject, allows_lateness=False)
+
+
+def _last_reads(subject: Subject, finals: Sequence[Operation]) -> list[Operation]:
+    """Return the final reads after which their client tried no other."""
+    attempts = (
+        each for each in subject.operations if each.index in subject.final and each.f.endswith("read")
+    )
+    last = {each.process: each.invoke for each in attempts}
+    return [read for read in finals if last.get(read.process, read.invoke) == read.invoke]
+
+
+def _anomalies_of_gaps(
+    subject: Subject,
+    gaps: Sequence[tuple[Operation, set[Hashable]]],
+    reads: Sequence[Operation],
+    last: Sequence[Operation],
+    known: dict[Hashable, _Known],
+) -> list[Anomaly]:
+    """Tell what became of the elements that final reads lack. Losses come first."""
+    is_last, lacking = {read.index for read in last}, {read.index for read, _ in gaps}
+    has_whole_copy = not is_last <= lacking
+    # For each element the read that vouches for it longest: a client's last one, or else the latest.
+    holders: dict[Hashable, Operation] = {}
+    for read in (*(each for each in reads if each.invoke > gaps[0][0].invoke), *last):
+        holders |= dict.fromkeys(_elements(subject, read), read)
+    anomalies: dict[tuple[str, frozenset[Hashable]], Anomaly] = {}  # reads with the same gap show one anomaly
+    for read, missing in gaps:
+        held = {
+            each
+            for each in missing & holders.keys()
+            if holders[each].index in is_last or holders[each].invoke > read.invoke
+        }
+        for name, elements in ((LOST, missing - held), (MISSING if read.index in is_last else LATE, held)):
+            if elements and (name, frozenset(elements)) not in anomalies:
+                ordered = [each for each in known if each in elements]
+                anomaly = _gap(
+                    name, read, [known[each] for each in ordered], len(known), holders.get(ordered[0])
+                )
+                if name == MISSING:
+                    anomaly = anomaly._replace(details={**(anomaly.details or {}), "lags": has_whole_copy})
+                anomalies[name, frozenset(elements)] = anomaly
+    return sorted(anomalies.values(), key=lambda each: each.name != LOST)
 
 
 def _elements(subject: Subject, read: Operation) -> dict[Hashable, Any]:
@@ -128,12 +188,18 @@ def _missing_elements(
         yield read, due.difference(_elements(subject, read))
 
 
-def _loss(read: Operation, lost: Sequence[_Known], total: int) -> Anomaly:
-    values, proof = [each.value for each in lost], lost[0].by
+def _gap(
+    name: str, read: Operation, absent: Sequence[_Known], total: int, holder: Operation | None
+) -> Anomaly:
+    values, proof = [each.value for each in absent], absent[0].by
     how = "was returned by" if proof.f.endswith("read") else "was added by"
-    sentence = (
-        f"{len(lost):,} of {counted(total, 'element')} {'is' if len(lost) == 1 else 'are'} lost: at the end,"
-        f" {named(read)} lacks {some_of(values)}. Element {show(values[0])} {how} {named(proof)}, which had"
+    count = f"{len(absent):,} of {counted(total, 'element')} {'is' if len(absent) == 1 else 'are'}"
+    lacks = (
+        f"{named(read)} lacks {some_of(values)}. Element {show(values[0])} {how} {named(proof)}, which had"
         " completed before"
     )
-    return Anomaly("lost-write", sentence, read, [proof, read], {"lost": values})
+    if name == LOST or holder is None:
+        return Anomaly(name, f"{count} lost: at the end, {lacks}", read, [proof, read], {"lost": values})
+    what = "missing on a node: at the end," if name == MISSING else "late, which is not linearizable:"
+    sentence = f"{count} {what} {lacks}, and {named(holder)} has it"
+    return Anomaly(name, sentence, read, [proof, read], {"elements": values})

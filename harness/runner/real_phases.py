@@ -86,6 +86,7 @@ class RealRun:
     def drive(self) -> Ending:
         """Run all phases, and return how they went. The backend stays open."""
         phases = self._phases
+        self._workload.catch_up_seconds = self._facts().system.recovery
         final = self._workload.final_generator(self._options, random.Random(f"{self._spec.seed}/final"))
         if self._spec.plan.trials:  # they have run, and each has waited for what it struck
             self._record(warm=0)
@@ -296,7 +297,7 @@ class RealRun:
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
         limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND) + WAIT_FACTOR * facts.job_patience
         horizon = began if waiting_since is None else max(began, facts.horizon)
-        limit += horizon - began
+        limit += horizon - began + facts.recovery
 
         def deadline() -> int:
             if self._is_pointless(self._now(), began):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
+from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
 from splitbrain.systems.system import System, node_classes
 
@@ -17,6 +18,7 @@ from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
 from ..servers.role_sources import role_source
+from ..workloads.sets import SetWorkload
 from .message_samples import sample_messages
 
 if TYPE_CHECKING:
@@ -151,11 +153,19 @@ def resolve_parts(
                 promise = registry.find("promises", name, beside=beside, others=CONSISTENCY).make()
                 promises.setdefault(promise.name, promise)
     model = registry.find("models", workload.model, beside=workload).make() if workload.model else None
+    stated = (*asked, *(promised if _states_its_promises(system) else ()))
+    if type(model) is GSet and issubclass(workload, SetWorkload) and set(stated) & set(LINEARIZABLE):
+        model = PromptSet()
     if model is not None and getattr(model, "checked_by", False):
         of_history = (model.name,)  # such a model states a guarantee of its own, and has no levels
     elif model is not None:
         _check_levels(model, workload, of_history)
     return Resolved(system, classes, workload, model, faults, tuple(promises.values()), of_history)
+
+
+def _states_its_promises(system: type[System]) -> bool:
+    """Return whether a system names its `promises`, and has not just inherited those that all have."""
+    return any("promises" in vars(each) for each in system.__mro__ if each is not System)
 
 
 def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str]) -> None:

@@ -85,6 +85,8 @@ class Workload(ABC):
     """Seconds for which the final operations may go on without a new result, before they are cut short."""
     most_operations: ClassVar[int] = 240
     """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
+    catch_up_seconds: float = 0.0
+    """How long `final_generator` may wait for replicas. A real run sets it to the system's `recovery`."""
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:

@@ -1,8 +1,19 @@
 """Waiting for a cluster to recover, so that a workload's final reads show what it really kept."""
 
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
 from .. import generators as gen
-from ..generators import Liftable
+from ..generators import Completion
+from ..generators.base import EXHAUSTED, Wrapper
 from .numbered import numbered
+
+if TYPE_CHECKING:
+    from ..generators import Answer, Context, Event, Generator, Liftable
 
 RETRY_SECONDS = 0.25
 """Seconds between two attempts of one client."""
@@ -11,6 +22,8 @@ RECOVERY_TIMEOUT_SECONDS = 12.0
 FIRST_PROBE = 1_000_000_000
 QUIET_SECONDS = 2.0
 """Seconds without writes in which replicas can catch up."""
+ROUNDS = 8
+"""How often the final reads are repeated at most. Each returns all that was ever written."""
 
 
 def after_recovery(write: str, key: str, final: Liftable) -> Liftable:
@@ -25,3 +38,48 @@ def after_recovery(write: str, key: str, final: Liftable) -> Liftable:
 def until_ok(operation: dict[str, str]) -> Liftable:
     """Return an operation again and again, a little apart, until it is ok."""
     return gen.until_ok(gen.delay(RETRY_SECONDS, gen.repeat(operation)))
+
+
+def until_converged(first: Liftable, reads: Liftable, seconds: float) -> Generator:
+    """Return `first`, which ends with `reads`, and then `reads` again while replicas may still catch up.
+
+    That is until all of them return the same elements, among which are those that `first` added, or until
+    `seconds` have passed.
+    """
+    again = gen.phases(gen.sleep(max(RETRY_SECONDS, seconds / ROUNDS)), reads, None)
+    return _UntilConverged(gen.phases(first, None), again, round(seconds * SECOND))
+
+
+@dataclass(frozen=True, slots=True)
+class _UntilConverged(Wrapper):
+    again: Generator
+    duration: int
+    added: frozenset[str] = frozenset()
+    results: frozenset[frozenset[str]] = frozenset()
+    """The different results of this round."""
+    first_read: int | None = None
+    last_round: int | None = None
+    """When the first read of this round began."""
+
+    def op(self, context: Context) -> Answer:
+        answer, following = Wrapper.op(self, context)
+        if answer is not None:
+            return answer, following
+        has_converged = len(self.results) <= 1 and all(self.added <= each for each in self.results)
+        if has_converged or (self.last_round or 0) - (self.first_read or 0) >= self.duration:
+            return EXHAUSTED
+        return replace(self, inner=self.again, results=frozenset(), last_round=None).op(context)
+
+    def update(self, context: Context, event: Event) -> Generator:
+        own = replace(self, inner=self.inner.update(context, event))
+        if not isinstance(event, Completion) or event.type != "ok":
+            return own
+        if not event.invocation.f.endswith("read"):
+            return replace(own, added=self.added | {repr(event.invocation.value)})
+        began, elements = event.invocation.time, event.value if isinstance(event.value, list) else ()
+        return replace(
+            own,
+            results=self.results | {frozenset(map(repr, elements))},
+            first_read=began if self.first_read is None else self.first_read,
+            last_round=began if self.last_round is None else self.last_round,
+        )

@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 from .. import generators as gen
 from ..generators import Liftable
 from .base import Workload
-from .final import after_recovery, until_ok
+from .final import after_recovery, until_converged, until_ok
 from .numbered import numbered
 
 KEY = "set"
@@ -31,9 +31,11 @@ class SetWorkload(Workload):
         return numbered(gen.repeat({"f": "add", "key": KEY}), "add")
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return one successful read by each client."""
-        reads = gen.each_thread(until_ok({"f": "final-read", "key": KEY}))
-        return after_recovery("add", KEY, gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, reads))
+        """Return one successful read by each client, and more until the replicas have caught up."""
+        each = gen.each_thread(until_ok({"f": "final-read", "key": KEY}))
+        reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, each)
+        once = after_recovery("add", KEY, reads)
+        return until_converged(once, reads, self.catch_up_seconds) if self.catch_up_seconds else once
 
 
 class SetFull(SetWorkload):

@@ -5,6 +5,7 @@ import random
 import pytest
 from msgspec.structs import replace
 
+from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.judgement import judge_facts
 
@@ -162,3 +163,11 @@ def test_nothing_is_said_of_crashes_but_that_they_were_not_seen():
     judgement = judged(traffic(), [])
     assert "crash" not in [check.checker for check in judgement.checks]
     assert sum(remark.startswith("Not seen") for remark in judgement.remarks) == 1
+
+
+@pytest.mark.parametrize(("lags", "valid"), [(True, "unknown"), (False, False)])
+def test_a_replica_that_lags_convicts_no_running_system_but_two_that_diverge_do(lags, valid):
+    violation = Violation("missing-elements", "Some are missing on a node.", {"lags": lags})
+    checked = CheckResult("g-set", False, "anomalies", violation.summary, [violation])
+    [check, *_] = judge_facts(facts(traffic(), changed=ENDPOINTS, ending=ending(healed=33)), [checked]).checks
+    assert (check.valid, "A replica lags" in check.reason) == (valid, lags)

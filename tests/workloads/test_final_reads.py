@@ -84,3 +84,37 @@ def test_a_drain_that_gets_one_message_again_and_again_ends_and_the_verdict_name
     verdict = check(build_history(lines), model="drained-queue")
     assert verdict.valid == "unknown"
     assert f"element {FIRST_PROBE} came out 97 times at the end and blocks 2 others" in verdict.reason
+
+
+@pytest.mark.parametrize(("lag", "rounds"), [(0, 1), (4, 3), (99, 9)])
+def test_final_reads_are_repeated_until_the_replica_has_caught_up_or_its_time_has_passed(lag, rounds):
+    workload, added = SetWorkload(), []
+    workload.catch_up_seconds = 8
+
+    def answer(invocation):
+        if invocation.f == "add":
+            added.append(invocation.value)
+        return "ok", [] if invocation.process == 0 and invocation.time < lag * SECOND else list(added)
+
+    assert sum(each.invocation.f == "final-read" for each in finally_(workload, answer)) == 3 * rounds
+
+
+def test_nodes_that_agree_on_an_old_state_are_asked_again():
+    workload = SetWorkload()
+    workload.catch_up_seconds = 8
+    assert finally_(workload, lambda _: ("ok", []))[-1].time >= 10 * SECOND
+
+
+def test_lateness_is_a_violation_only_where_linearizability_is_claimed_in_so_many_words():
+    from splitbrain.checkers.models.workloads import PromptSet
+    from splitbrain.servers import Servers
+    from splitbrain.spec.resolve import resolve_parts
+
+    def is_strict(asked=(), **attributes):
+        system = type("Store", (Servers,), attributes)
+        return isinstance(resolve_parts(system, (), SetWorkload, {}, asked).model, PromptSet)
+
+    assert not is_strict()
+    assert not is_strict(promises=("serializable",))
+    assert is_strict(promises=("linearizable",))
+    assert is_strict(["linearizable"])

@@ -67,7 +67,8 @@ def verify_workload_valid(certificate: Mapping[str, Any], history: History, budg
     for name, operation in _found(certificate, history, budget):
         if operation is None:
             raise RejectedError("The history could not have shown an anomaly, so nothing was tested.")
-        raise RejectedError(f"The history has the anomaly {name} at position {operation.invoke}.")
+        if name != rules.LATE:
+            raise RejectedError(f"The history has the anomaly {name} at position {operation.invoke}.")
     reason = f"The {plural(count, 'operation')} show no anomaly of the model {certificate['model']}."
     return Verification(holds=True, reason=reason, checked=count)
 

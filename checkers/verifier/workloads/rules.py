@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 Found: TypeAlias = "tuple[str, Operation | None]"
 UNTESTED: Found = ("untested", None)
+LATE = "late-elements"
+"""An anomaly only of a system that claims more than its model. It can be confirmed, and refutes no pass."""
 
 
 class Facts(NamedTuple):
@@ -102,7 +104,10 @@ def unique_ids(facts: Facts) -> Iterator[Found]:
 
 
 def eventual_set(facts: Facts) -> Iterator[Found]:
-    """A final read has each element that was acknowledged or rightly read before it began."""
+    """A client's last read has each element that was acknowledged or rightly read before it began.
+
+    An earlier final read may lack one, if a later read or some client's last one has it.
+    """
     adds = _by_value(facts.of("add", "broadcast"))
     since = {element: min(map(end, own)) for element, own in adds.items()}
     added = Counter(identity(add.value) for add in facts.of("add") if add.status != "fail")
@@ -118,13 +123,30 @@ def eventual_set(facts: Facts) -> Iterator[Found]:
                 yield from wrong
                 # An element that was read is owed from then on, even if its add timed out.
                 since.update({} if wrong else {element: end(read)})
-    tested = False
-    for read in facts.final_reads():
+    yield from _gaps(facts, since)
+
+
+def _gaps(facts: Facts, since: Mapping[Hashable, float]) -> Iterator[Found]:
+    """Judge the final reads. `since` has the position from which each element is owed."""
+    tested, finals = False, facts.final_reads()
+    tried = {
+        each.process: each.invoke for each in facts.of("read", "final-read") if each.index in facts.final
+    }
+    last = {read.invoke for read in finals if tried.get(read.process, -1) <= read.invoke}
+    for read in finals:
         facts.budget.charge(len(since))
         due = {element for element, position in since.items() if position < read.invoke}
         tested = tested or bool(due)
-        if due - _elements(facts, read):
-            yield "lost-write", read
+        if gap := due - _elements(facts, read):
+            for other in facts.ok("read", "final-read"):
+                if other.invoke > read.invoke or other.invoke in last:
+                    gap -= _elements(facts, other)
+            if read.invoke in last:
+                yield "missing-elements", read
+            # Up to 0.6.0 the gap of a client's last read had this name, even if another node had the element.
+            if gap or read.invoke in last:
+                yield "lost-write", read
+            yield LATE, read
     if not tested:
         yield UNTESTED
 

@@ -36,6 +36,8 @@ from .thresholds import CLEAR_RISE, HANG_FACTOR, MIN_HANG, MIN_REFUSALS, MIN_WIN
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from splitbrain.checkers.result import CheckResult
+
     from ...faults.occurrence import FaultRecord
     from .attempts import Attempt
     from .facts import Facts
@@ -100,6 +102,21 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
         errors = commonest_errors(attempt.error for track in broken.values() for attempt in track)
         usual = f" The commonest error: {errors[0][0]}." if errors else ""
         yield Doubt(Cause.DID_NOT_SERVE, f"No operation was ever served by {listed(list(broken))}.{usual}")
+
+
+def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
+    """Excuse a set that is whole on some endpoint. A running system makes no claim on how soon all are."""
+    if not (
+        facts.is_attached and check.violations and all(each.evidence.get("lags") for each in check.violations)
+    ):
+        return check
+    reason = (
+        f"A replica lags, and had not caught up after {facts.system.recovery:g} s; to wait longer, "
+        f"add --recovery S. {check.reason}"
+    )
+    return replace(
+        check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.NOT_DECIDED
+    )
 
 
 # One fault.

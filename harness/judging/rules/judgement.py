@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ...verdict import Cause, Gate
-from .commands import MORE_TIME, NOT_SEEN, judge_endpoints, with_what_clients_saw
+from .commands import MORE_TIME, NOT_SEEN, judge_endpoints, unless_a_replica_lags, with_what_clients_saw
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .gaps import remarks_on_gaps
@@ -52,7 +52,7 @@ def judge_facts(
 ) -> Judgement:
     """Judge a run. `checked` is what the checkers made of its history and its `notes`."""
     facts = with_what_clients_saw(facts)
-    checks = [_unless_excused(facts, check) for check in checked]
+    checks = [unless_a_replica_lags(facts, _unless_excused(facts, check)) for check in checked]
     exits = judge_exits(facts)
     has_crashed = any(isinstance(objection, Violation) for objection in exits.objections)
     if facts.nodes:

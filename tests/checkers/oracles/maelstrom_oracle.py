@@ -82,7 +82,19 @@ def allows(model, history):
     if model == "g-set":
         added = Counter(add.value for add in adds)
         possible = possible and all(Counter(read.result or ()) <= added for read in reads)
-    return possible and all(_known(adds, reads, read.invoke) <= {*(read.result or ())} for read in finals)
+    again = [one for one in marked if one.f.endswith("read")]
+    last = [
+        read
+        for read in finals
+        if not any(one.process == read.process and one.invoke > read.invoke for one in again)
+    ]
+
+    def found(read):
+        """A client that reads again may leave it to later reads, and to the last ones of others."""
+        others = [] if read in last else [one for one in reads if one.invoke > read.invoke or one in last]
+        return {element for one in (read, *others) for element in one.result or ()}
+
+    return possible and all(_known(adds, reads, read.invoke) <= found(read) for read in finals)
 
 
 def _sums(adds, read):

@@ -92,8 +92,14 @@ CASES = {
     "g-set": {
         "stale until the end": ([*ADDS, read(1, None), final(1, [2, 1]), final(2, [1, 2])], True),
         "applied twice": ([*ADDS, final(2, [1, 2, 2])], {"duplicate-elements"}),
-        "lost at a node that is not read last": ([*ADDS, final(1, [2]), final(2, [1, 2])], {"lost-write"}),
-        "marked as Jepsen does": ([*ADDS, read(1, [2], **{"final?": True}), read(2, [1, 2])], {"lost-write"}),
+        "missing at a node that is not read last": (
+            [*ADDS, final(1, [2]), final(2, [1, 2])],
+            {"missing-elements"},
+        ),
+        "marked as Jepsen does": (
+            [*ADDS, read(1, [2], **{"final?": True}), read(2, [1, 2])],
+            {"missing-elements"},
+        ),
         "without marks the last read counts": ([*ADDS, read(1, [1, 2]), read(2, [2])], {"lost-write"}),
         "an unanswered add may be missing": ([*ADDS, op(3, "add", 3, end="info"), final(1, [1, 2])], True),
         "but not once it was read": (
@@ -229,7 +235,8 @@ def test_final_reads_that_lack_the_same_elements_are_one_violation():
     adds = [op(0, "broadcast", number) for number in range(3)]
     history = history_of([*adds, final(1, [0]), final(2, [0]), final(3, [0, 1])])
     violations = check_history(history, MODELS["broadcast"]).violations
-    assert [each.evidence["lost"] for each in violations] == [[1, 2], [2]]
+    assert [each.kind for each in violations] == ["lost-write", "missing-elements"]
+    assert (violations[0].evidence["lost"], violations[1].evidence["elements"]) == ([2], [1])
 
 
 def test_lost_and_stale_elements_are_named():
