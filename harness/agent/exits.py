@@ -7,6 +7,10 @@ run into a segmentation fault or dereference a null pointer.
 from __future__ import annotations
 
 import re
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 EXCERPT_LINES, STACK_LINES = 20, 40
 SAME_REPORT_LINES = 30
@@ -20,13 +24,20 @@ BACKTRACE = "Backtrace from the core dump"
 # What Go, Rust, Java, Erlang, Python, glibc, libstdc++, the sanitizers, PostgreSQL, MariaDB, Redis and etcd
 # print before a long dump of stacks.
 _CAUSE = re.compile(
-    r"^panic: |^fatal error: |^SIG[A-Z]+: |^thread .* panicked at |^Exception in thread \"[^\"]*\" "
+    r"^panic: |^fatal error: |^SIG[A-Z]+: |^(thread .* )?panicked at |^Exception in thread \"[^\"]*\" "
     r"|^#  (SIG[A-Z]+ |Internal Error)|^Kernel pid terminated|init terminating in do_boot|^Fatal Python error"
     r"|exception (error|exit|throw): |^\*\* \((\w+Error|EXIT)|^BOOT FAILED"
     r"|Assertion .* failed|^terminate called |^free\(\): |^double free|^malloc\(\): |==ERROR: \w+Sanitizer"
     r"|\bPANIC: |terminated by signal \d|got signal \d+ ;|=== \w+ BUG REPORT START"
     rf"|\"level\":\"fatal\"|^[\d:. -]+ C \| |^{BACKTRACE}"
 )
+_COLOUR = re.compile(r"\x1b(\[[0-9;:?]*[A-Za-z]|\(B)")
+_OF_A_STACK = re.compile(
+    r"\s*(\d+: |#\d+ |at |\S*\(.*\) ?\[0x|\S+\[0x|0x[0-9a-f]+\b"
+    r"|(stack )?(back)?trace:?$|note: run with)|\W*$",
+    re.IGNORECASE,
+)
+"""Frames, their headings, and lines without a word."""
 _FATAL, _TIME = re.compile(r"\b(CRITICAL|FATAL)\b"), re.compile(r"\S.{0,20}\d\d:\d\d:\d\d")
 _GROUP_FRAME = re.compile(r"^ +(\+-.*-$\n?|\| )", re.MULTILINE)
 _ADVICE = re.compile(r"\b(HINT|DETAIL):  ")
@@ -44,7 +55,7 @@ _CRASH_STATUS = re.compile(r"\(SIG(SEGV|BUS|ILL|FPE)\)|^exit status (132|135|136
 _ABORT_STATUS = re.compile(r"\(SIG(ABRT|TRAP|SYS)\)|^exit status 134$")
 _CAUGHT_SIGNAL = re.compile(r"^#  SIG(SEGV|BUS|ILL|FPE)\b", re.MULTILINE)
 """A JVM uses these signals for itself. If it can't handle one, it prints this and aborts."""
-_PANIC = re.compile(r"panic: |fatal error: |thread .* panicked at ")
+_PANIC = re.compile(r"panic: |fatal error: |(thread .* )?panicked at ")
 _INTERRUPTION = re.compile(r"[\w.]*(Interrupt|Exit|Cancel|Shutdown|Terminat|Signal)\w*\b")
 """The names of the exceptions by which Python programs leave on a signal."""
 
@@ -54,8 +65,25 @@ def is_cause(line: str) -> bool:
     return bool(_CAUSE.search(line))
 
 
+def without_colours(text: str) -> str:
+    """Return a log, or a line of it, without the codes that colour it in a terminal."""
+    return _COLOUR.sub("", text)
+
+
+def last_sentence(lines: Sequence[str]) -> int | None:
+    """Return the place of the last line that a program wrote in words, above any stack."""
+    own = next((at for at, line in enumerate(lines) if line.startswith(BACKTRACE)), len(lines))
+    return next((at for at in reversed(range(own)) if not _OF_A_STACK.match(lines[at])), None)
+
+
+def begins_with_cause(lines: Sequence[str]) -> bool:
+    """Return whether an excerpt says most at its beginning. Any other log does so at its end."""
+    return is_cause(lines[0]) or last_sentence(lines) == 0
+
+
 def excerpt(log: str) -> list[str]:
     """Return the lines of a log from the one that says why the node exited, or else its last lines."""
+    log = without_colours(log)
     # Python draws a frame around the tracebacks of a task group. Without it, they read like any other.
     lines = (_GROUP_FRAME.sub("", log) if "+ Exception Group Traceback" in log else log).splitlines()
     causes = [at for at, line in enumerate(lines) if is_cause(line)]
@@ -67,13 +95,18 @@ def excerpt(log: str) -> list[str]:
             report[1 : 2 - EXCERPT_LINES] = ["  ..."]  # Python names the cause last
         return report
     if not causes:
-        return lines[-EXCERPT_LINES:]
+        # A long stack must not crowd out the sentence above it.
+        said = last_sentence(lines)
+        is_far_up = said is not None and len(lines) - said > EXCERPT_LINES // 2
+        return lines[said:][:STACK_LINES] if is_far_up else lines[-EXCERPT_LINES:]
     if reports := [at for at in causes if "BUG REPORT START" in lines[at]]:
         # Redis's own report is long, and may crash again.
         return lines[reports[-1] : reports[-1] + STACK_LINES]
     first = last = causes.pop()
     while causes and first - causes[-1] <= SAME_REPORT_LINES:
         first = causes.pop()
+    if lines[first].startswith(BACKTRACE) and (said := last_sentence(lines[: first + 1])) is not None:
+        return [lines[said], *lines[first : last + STACK_LINES]]  # the stack is ours, and says only where
     return lines[first : last + STACK_LINES]
 
 
@@ -97,7 +130,7 @@ def _last_traceback(lines: list[str]) -> int | None:
 def reason(log: str) -> str:
     """Return the one line of an excerpt that says why the node exited; "" if it is empty."""
     lines = [line.strip() for line in log.splitlines() if line.strip() and not _ADVICE.search(line)] or [""]
-    return lines[0] if is_cause(lines[0]) else lines[-1]
+    return lines[0] if begins_with_cause(lines) else lines[-1]
 
 
 def is_crash(status: str, log: str) -> bool:

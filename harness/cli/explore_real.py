@@ -79,6 +79,8 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
     search = Search(space, store, Budget(seconds, options["seeds"], options["jobs"]), options["first"])
+    if warning := search.warning_about_time():
+        click.echo(warning, err=True)
     with LiveLine() as line:
 
         def is_enough(now: Progress) -> bool:

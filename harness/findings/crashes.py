@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause
+from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause, last_sentence
 
 FRAMES = 3
 """Callers further out differ by chance."""
@@ -29,7 +29,7 @@ _PYTHON_FRAME = re.compile(r'^\s+File "(?P<file>[^"]+)", line \d+,? in (?P<funct
 _RUNTIME = re.compile(
     r"runtime[./]|panic$|log\.|go\.uber\.org/zap|(std|core|alloc)::|<(std|core|alloc)::|rust_|__|_server(Panic|Assert)|_start$|_IO_"
     r"|(raise|abort|gsignal|pthread_kill|malloc_printerr|_int_free|start_thread|clone3?|erlang:.*)(\..*|@.*)?$"
-    r"|java\.|jdk\.|sun\."
+    r"|java\.|jdk\.|sun\.|<unknown>"
 )
 """Frames that are the same in every crash."""
 _LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
@@ -75,9 +75,13 @@ def cause_of(status: str, log: str) -> Cause:
         message = status if lines[0].startswith(BACKTRACE) else _message(lines)
         frames = _frames(lines) or _python_frames(lines) or _erlang_frames(log)
     else:
-        # What a program logged says why it chose to exit, but not why a signal killed it.
-        said = "" if status.startswith("signal") else _LOG_PREFIX.sub("", _error_in(lines))
-        message, frames = said or status, []
+        last = last_sentence(lines)
+        own = [] if last is None else lines[: last + 1]
+        # What a program logged says why it chose to exit or to abort, but not why another signal killed it.
+        if status.startswith("signal"):
+            own = own[-1:] if "SIGABRT" in status else []
+        message = _LOG_PREFIX.sub("", _error_in(own)) or status
+        frames = _frames(lines) if any(line.startswith(BACKTRACE) for line in lines) else []
     message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
     return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
+from ..agent.exits import without_colours
 from ..support.log_lines import timed
 from .text import clock, printable, shorten
 
@@ -43,7 +44,7 @@ def log_excerpts(
                 )
             size = file.seek(0, 2)
             file.seek(max(0, size - TAIL_BYTES))
-            tail = file.read().decode("utf-8", "replace").rstrip()
+            tail = without_colours(file.read().decode("utf-8", "replace")).rstrip()
         if tail:
             yield LogExcerpt(
                 path.parent.name if path.name == "node.log" else path.stem,

@@ -41,7 +41,12 @@ def render_search(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = 
     head = headline(verdict, width)
     undecided, reports = _undecided(verdict["undecided"]["reasons"], width)
     if not verdict["violations"]:
-        limits = [line for sentence in _covered(verdict) for line in wrap(sentence, width, GAP)]
+        sentences = _covered(verdict)
+        if cut_off := verdict.get("cut_off"):
+            sentences.append(f"Not counted: {plural(cut_off, 'run')} that the end of --time cut off.")
+        if verdict.get("valid_run"):
+            reports = [*reports, command_line("valid", "report", verdict["valid_run"])]
+        limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
         return joined([[*head, *limits, *undecided], reports])
     found, *others = verdict["violations"]
     also = []

@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from ..agent.exits import without_colours
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
@@ -31,9 +33,9 @@ def kind_of(text: str) -> str:
 
 
 def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, str]]:
-    """Yield each line with its time, in seconds since the Unix time `began`; None until a line has one."""
+    """Yield each line, without colours, with its seconds since the Unix time `began`; None until one has."""
     time: float | None = None
-    for line in lines:
+    for line in map(without_colours, lines):
         if found := _TIME_OF_DAY.match(line):
             since = int(found[1]) * 3600 + int(found[2]) * 60 + float(found[3].replace(",", ".")) - began
             if time is None:

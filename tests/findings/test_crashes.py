@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from splitbrain.agent.exits import excerpt
+from splitbrain.agent.exits import BACKTRACE, excerpt
 from splitbrain.agent.servers.backtrace import allow_core_dumps, backtrace
 from splitbrain.findings.crashes import cause_of
 from splitbrain.findings.fingerprint import broader_ids, fingerprint
@@ -179,3 +179,28 @@ def test_a_failed_boot_of_rabbitmq_is_named_by_its_error():
 )
 def test_an_exit_is_titled_by_its_error_and_not_by_its_last_line(log, title):
     assert cause_of("exit status 1", log).title == title
+
+
+STACK = "".join(f"\n  {number}: <unknown>" for number in range(50))
+OURS = f"\n{BACKTRACE}:\n#0  0x00007f raise\n#1  0x00007f load_identity"
+
+
+@pytest.mark.parametrize("ours", ["", OURS], ids=["without-a-core", "with-a-core"])
+@pytest.mark.parametrize(
+    "said",
+    [
+        f"==== PANIC ====\npanicked at src/id.rs:25:48:\nthe identity file is corrupt\n\nBACKTRACE:{STACK}",
+        f"\x1b[2m12:00:00\x1b[0m \x1b[31mERROR\x1b[0m the identity file is corrupt\nstack backtrace:{STACK}",
+        "12:00:00 INFO starting\nthe identity file is corrupt",
+    ],
+    ids=["panic-hook", "colours", "plain"],
+)
+def test_an_abort_is_named_by_the_servers_own_last_sentence(said, ours):
+    log = "\n".join(excerpt(said + ours))
+    assert cause_of("signal 6 (SIGABRT)", log).message.endswith("the identity file is corrupt")
+    assert "\x1b" not in log
+
+
+def test_a_segmentation_fault_is_not_named_by_what_was_logged_before():
+    cause = cause_of("signal 11 (SIGSEGV)", "\n".join(excerpt(f"ERROR a client has gone{OURS}")))
+    assert cause.title == "signal 11 (SIGSEGV) in load_identity"

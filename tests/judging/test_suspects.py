@@ -4,8 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from splitbrain import build_history
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.remarks.disk_faults import suspects
+from splitbrain.judging.remarks.disk_faults import faults_before, suspects
 
 
 def fault(name, began, ended, action="Kill"):
@@ -28,3 +29,16 @@ def test_for_lost_elements_that_is_the_fault_after_the_last(f):
     evidence = {"lost": [10, 25], "stuck": 90, "operations": [{"position": 10}, {"position": 90}]}
     records = [fault("first", 11, 12), fault("second", 30, 31)]
     assert likeliest(records, evidence, (10, f), (25, f), (90, "read")) == "second"
+
+
+def test_a_fault_after_an_outage_has_shown_is_no_suspect():
+    def second(name, began):
+        times = {"began": round(began * 1e9), "cleared": round((began + 0.5) * 1e9)}
+        return FaultRecord(name, name, **times)
+
+    records = [second("kill", 1), second("while-it-starts", 2), second("long-after", 9)]
+    evidence = {"refused": [], "errors": "503", "signature": {"seen": 1_100_000_000}}
+    assert [each.id for each in faults_before(records, evidence, build_history([]))] == [
+        "kill",
+        "while-it-starts",
+    ]

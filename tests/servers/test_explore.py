@@ -13,7 +13,8 @@ from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator, case_of
-from splitbrain.search.real.search import CaseRun, Progress
+from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.search import Budget, CaseRun, Progress, Search
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import Run
@@ -146,6 +147,33 @@ def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
 
 def test_the_case_of_a_seed_does_not_depend_on_other_runs(etcd):
     assert [case_of(etcd, seed, float("inf")) for seed in (203, 201)] == cases(etcd, 4, 200)[:0:-2]
+
+
+def test_the_first_run_of_a_search_has_the_defaults(etcd):
+    for seed in range(10):
+        case = RandomCases(etcd, seed, Progress()).next_case(60, may_be_heavy=True)
+        assert (case.settings, case.nodes, case.is_heavy, case.workload) == ({}, None, False, "register")
+
+
+def test_only_servers_with_a_leader_are_tried_with_five_nodes(etcd):
+    assert (list(etcd.rooms), list(open_space(RunOptions("valkey-cluster")).rooms)) == ([None, "5"], [None])
+
+
+def test_a_search_says_at_the_start_if_one_run_may_outlast_its_time(etcd, tmp_path):
+    warnings = [
+        Search(etcd, tmp_path, Budget(seconds), 0).warning_about_time() for seconds in (15, 300, None)
+    ]
+    assert [bool(each) for each in warnings] == [True, False, False]
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_run_that_outlasts_the_time_of_its_search_is_cut_off(tmp_path, monkeypatch):
+    monkeypatch.setattr(Search, "warning_about_time", lambda _self: "")
+    space = open_space(RunOptions(f"{TOY}:Toy", "local", faults=("kill",)))
+    progress = Search(space, tmp_path, Budget(0.1), 0).run(lambda _progress: False)
+    assert (progress.cut_off, progress.case_runs) == (1, [])
+    assert verdict_of(space, progress, 0)["valid"] == "unknown"
 
 
 def test_log_lines_differ_by_their_words_alone():

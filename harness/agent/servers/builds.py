@@ -72,7 +72,7 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
     name = build["start"][0]
     # A script that the adapter names by its path may start the server, whatever its arguments are.
     if build["version_command"] is None and ("/" not in server["start"][0] or _is_binary(name)):
-        build["version_command"] = [name, "--version"]
+        build["version_command"] = _version_command(name)
     return build | {"program": {"path": shutil.which(name, path=environment["PATH"]) or name, "image": ""}}
 
 
@@ -101,7 +101,7 @@ def _in_image(server: Mapping[str, Any]) -> dict[str, Any]:
         "sandbox": [] if container else sandbox.prefix(Path(server["folder"]).parent, server["user"]),
         "libdl": LIBDL if any(sandbox.glob(f"{each}/{LIBDL}") for each in LIBRARY_FOLDERS) else "",
         "user": None,
-        "version_command": [name, "--version"] if asked is None and not is_own_file else asked,
+        "version_command": _version_command(name) if asked is None and not is_own_file else asked,
         "program": {"path": path, "image": image},
     }
 
@@ -112,6 +112,14 @@ def search_path(patterns: Sequence[str], usual: str, find: Callable[[str], list[
     for pattern in patterns if "$PATH" in patterns else (*patterns, "$PATH"):
         folders += [usual] if pattern == "$PATH" else sorted(find(pattern), key=_version_order, reverse=True)
     return os.pathsep.join(folders)
+
+
+def _version_command(program: str) -> list[str]:
+    if program.rpartition("/")[2] != "erl":
+        return [program, "--version"]
+    # Erlang takes an unknown option for a wish to open its shell.
+    numbers = "[erlang:system_info(otp_release), erlang:system_info(version)]"
+    return [program, "-noinput", "-eval", f'io:format("Erlang/OTP ~s, erts ~s~n", {numbers}), halt().']
 
 
 def _version_order(folder: str) -> str:

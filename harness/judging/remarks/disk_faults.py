@@ -15,6 +15,7 @@ from splitbrain.systems.contract import SECOND
 from ...backends.events import DiskPoint, NodeGaveUp
 from ...findings.fingerprint import SIGNATURE
 from ..context import injection_times
+from ..rules.thresholds import SETTLE
 from .lost_files import by_pattern, losses_in_words, lost_files
 
 if TYPE_CHECKING:
@@ -126,12 +127,18 @@ def faults_before(
 ) -> list[FaultRecord]:
     """Return the faults that began before a violation was there, in the order of time."""
     seen = evidence.get(SIGNATURE, {}).get("seen", inf)
-    # A property may cite only the start of the story, and an outage is dated by the last answer before it.
-    if "notes" in evidence or "errors" in evidence:
+    is_outage = "refused" in evidence
+    # A property may cite only the start of the story, and a key may have broken long before it was read.
+    if "notes" in evidence or ("errors" in evidence and not is_outage):
         seen = inf
-    began = injection_times(records, history)
-    earlier = [record for record in records if record.id in began and began[record.id] <= seen]
-    return sorted(earlier, key=lambda record: began[record.id])
+    began, earlier = injection_times(records, history), []
+    for record in sorted((each for each in records if each.id in began), key=lambda each: began[each.id]):
+        if began[record.id] > seen:
+            break
+        earlier.append(record)
+        if is_outage:  # it begins with a kill, but shows only once the node has had a moment to come back
+            seen = max(seen, (record.cleared or inf) + SETTLE)
+    return earlier
 
 
 def last_strike(

@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import Finding, findings, runs_of
@@ -47,6 +48,7 @@ from ..stored_story import read_story
 from ..text import plural
 from ..witness.view import witness_of
 from .markdown import Material, render_issue
+from .steps import forming_code
 from .trial_logs import lines_of_trial
 
 if TYPE_CHECKING:
@@ -118,6 +120,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             verdict=verdict,
             functions=_functions(run),
             starts=starts,
+            forming=forming_code(target / ADAPTER),
             logs=_logs(run, record, violation, verdict),
             recurrence=list(_recurrence(directory, system, kind, record.spec)),
             command=_command(record, target),
@@ -166,7 +169,8 @@ def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tupl
     if logs := sorted(run.nodes.glob("*/node.log")):
         (target / "logs").mkdir()
         for log in logs:
-            shutil.copy(log, target / "logs" / f"{log.parent.name}.log")
+            text = without_colours(log.read_bytes().decode(errors="surrogateescape"))
+            (target / "logs" / f"{log.parent.name}.log").write_bytes(text.encode(errors="surrogateescape"))
         yield "logs/", "the whole log of each node"
 
 
@@ -298,7 +302,10 @@ def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
         if "command" in own:
             variables = [f"{name}={value}" for name, value in own["environment"].items()]
             own["words"] = [*(["env", *variables] if variables else []), *own["command"]]
-            own["shown"] = _replaced(shlex.join(own["words"]), {WORK: ".", f"{HERE}/..": "."})
+            *own["prepared"], own["shown"] = (
+                _replaced(shlex.join(words), {WORK: ".", f"{HERE}/..": "."})
+                for words in (*own.get("prepare", ()), own["words"])
+            )
     return portable
 
 

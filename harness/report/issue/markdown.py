@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
@@ -43,6 +44,8 @@ EXPECTED = {
         "Data whose write was acknowledged can be read once all nodes run and can reach each other."
     ),
     **dict.fromkeys(("lost", "lost-write"), "A write that was acknowledged is not lost."),
+    "missing-elements": "Once all nodes run and can reach each other, each gets every acknowledged write.",
+    "late-elements": "A read that starts after a write was acknowledged sees that write (linearizability).",
 }
 
 
@@ -66,6 +69,8 @@ class Material:
     """What `shrink` has shown of this run's plan, if anything."""
     story: Story | None = None
     """That of a shrunk simulated run."""
+    forming: Sequence[str] = ()
+    """The adapter's lines that form the cluster."""
 
     @property
     def is_simulated(self) -> bool:
@@ -90,7 +95,7 @@ def code(words: str) -> str:
 
 def block(lines: Sequence[str]) -> str:
     """Return lines as a code block that none of them can close."""
-    body = "\n".join(printable(line.expandtabs()) for line in lines)
+    body = "\n".join(printable(without_colours(line).expandtabs()) for line in lines)
     fence = "`" * max([3, *(len(ticks) + 1 for ticks in re.findall(r"`+", body))])
     return f"{fence}\n{body}\n{fence}"
 
@@ -189,11 +194,15 @@ def _configuration(material: Material) -> Iterator[str]:
     roles = {member.role: member.name for member in reversed(spec.members)}
     for node in sorted(roles.values()):
         if "command" in (start := material.starts.get(node, {})):
+            if start["prepared"]:
+                yield f"Before its first start, {text(node)} is prepared with:\n\n{block(start['prepared'])}"
             yield f"{text(node)} is started with:\n\n{block([start['shown']])}"
             for path, content in start["files"].items():
                 yield f"Its {code(path.rpartition('/')[2])}:\n\n{block(content.splitlines())}"
             if others := [one.name for one in spec.members if roles[one.role] == node and one.name != node]:
                 yield f"The other nodes of its role, each at its own address: {text(', '.join(others))}."
+    if material.forming:
+        yield f"Once all nodes listen, the adapter forms the cluster:\n\n{block(material.forming)}"
 
 
 def _expected(material: Material) -> Iterator[str]:
@@ -284,7 +293,7 @@ def _steps(material: Material, witness: Witness) -> Iterator[str]:
     elif spec.plan.trials:
         load, faults = [], ["Carry out the trials of `plan.json`, one after another."]
     steps = [
-        f"{first}, and wait until requests are served.",
+        f"{first},{' form the cluster,' * bool(material.forming)} and wait until requests are served.",
         *load,
         *faults,
         *([f"End with {listed(finals)} requests."] if finals else []),

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import ast
+import re
+from contextlib import suppress
 from itertools import groupby
+from textwrap import dedent
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
@@ -14,10 +18,12 @@ from ..race import call_in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
 
     from ...faults.occurrence import FaultRecord
 
 MAX_STEPS = 12
+AT_ONCE_SECONDS = 0.01
 CUT = "cut the power of {nodes}: kill it with SIGKILL, and drop data that it had not synced"
 RESTART = "kill it with SIGKILL and start it again"
 PHRASES = {
@@ -59,6 +65,27 @@ CALLS = {
     "write": "write to",
 }
 SETTINGS = ("error", "delay", "offset", "rate", "every")
+
+
+def forming_code(adapter: Path) -> list[str]:
+    """Return the lines with which the adapter in a folder forms its cluster. Nothing of it is run."""
+    lines = []
+    for file in sorted(adapter.rglob("*.py")):
+        with suppress(SyntaxError, ValueError):
+            source = file.read_text(encoding="utf-8")
+            for node in ast.walk(ast.parse(source)):
+                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and _forms(node):
+                    lines += dedent(ast.get_source_segment(source, node, padded=True) or "").splitlines()
+    for file in sorted(adapter.rglob("*.toml")):
+        source = file.read_text(encoding="utf-8", errors="replace")
+        for table in re.findall(r"^\[\[?(?:[\w.-]+\.)?form\].*?(?=^\[|\Z)", source, re.MULTILINE | re.DOTALL):
+            lines += table.strip().splitlines()
+    return lines
+
+
+def _forms(method: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    hooks = " ".join(map(ast.unparse, method.decorator_list))
+    return method.name == "form" or "'form'" in hooks
 
 
 def fault_steps(
@@ -127,7 +154,8 @@ def _sentence(record: FaultRecord, told: Mapping[str, Any]) -> str:
     }
     details = f" ({', '.join(f'{name} {value}' for name, value in values.items())})" if values else ""
     lasted = ((record.ended or 0) - (record.began or 0)) / SECOND
-    ending = f" After {lasted:.2f} s, {end}." if end and record.ended is not None else ""
+    when = "At once" if lasted < AT_ONCE_SECONDS else f"After {lasted:.2f} s"
+    ending = f" {when}, {end}." if end and record.ended is not None else ""
     return f"At {told['began']:.1f} s,{moment} {begin}{details}.{ending}"
 
 

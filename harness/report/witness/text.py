@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...agent.exits import is_cause
+from ...agent.exits import begins_with_cause
 from ..text import DEFAULT_WIDTH, GAP, clock, plural, shorten, wrap
 
 if TYPE_CHECKING:
@@ -208,8 +208,7 @@ def _details(witness: Witness, width: int, log_lines: int | None) -> Iterator[st
         if len(lines) == 1:
             yield from wrap(text, width, f"{name}: ", GAP)
             continue
-        # The excerpt of a crash begins with its cause. Any other log says most at its end.
-        part = "beginning" if is_cause(lines[0]) else "end"
+        part = "beginning" if begins_with_cause(lines) else "end"
         count = log_lines or len(lines)
         shown = lines[:count] if part == "beginning" else lines[-count:]
         yield f"{name}:" if shown == lines else f"{part} of the {name}:"

@@ -101,8 +101,10 @@ class CaseGenerator:
             self._tried.update(combinations(case, episode))
         return _arranged(case, episodes)
 
-    def fresh(self, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
-        """Return a new case. It avoids episodes of more than `seconds`."""
+    def fresh(
+        self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
+    ) -> Case:
+        """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
         space, random = self._space, self._random
         usual_size, *other_sizes = space.rooms
         case = Case(
@@ -112,6 +114,8 @@ class CaseGenerator:
             settings=self._settings(),
             is_heavy=space.varies_load and may_be_heavy and random.random() < 0.25,
         )
+        if is_plain:
+            case = Case(case.seed, space.workloads[0], usual_size, {}, is_heavy=False)
         self._tried["workload", case.workload] += 1
         tasks = self._some_tasks()
         if outage := self._skipped_outage(case, seconds):

@@ -38,8 +38,8 @@ class RandomCases:
         progress = self._progress
         if not self._has_opened:
             self._has_opened = True
-            if (opening := self._generator.opening(seconds)) is not None:
-                return opening
+            # With the default settings, so that a first finding owes nothing to an unusual one.
+            return self._generator.opening(seconds) or self._generator.fresh(seconds, is_plain=True)
         if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]
@@ -51,6 +51,8 @@ class RandomCases:
         progress = self._progress
         if case_run.findings:
             return any(len(progress.findings[finding.id]) <= RUNS_KEPT for finding in case_run.findings)
+        if case_run.result.verdict == "valid":  # one shows what a pass rests on
+            return sum(each.result.verdict == "valid" for each in progress.case_runs) == 1
         return any(case_run.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:

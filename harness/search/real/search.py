@@ -8,6 +8,7 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from statistics import median
 from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -30,6 +31,7 @@ from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
 from .coverage import Feature, leader_changes
+from .generate import SKIPPED_OUTAGE
 from .points import Points
 from .random_cases import RandomCases
 from .runs import Capacity, write_plan
@@ -45,6 +47,9 @@ POLL_SECONDS = 0.05
 START_SECONDS = 3.0
 """Approximate overhead of a run beyond its plan."""
 MOST_FAILURES = 5
+OVERTIME_FACTOR = 1.1
+"""Runs that go on after this many times the search's time are cut off. They then need a moment to end."""
+CUT_OFF = "The search's time ran out, when this run had been waiting for the system for longer than others."
 
 
 @dataclass(frozen=True)
@@ -84,6 +89,8 @@ class Progress:
     most_at_once: int = 0
     seconds: float = 0.0
     interrupted: bool = False
+    cut_off: int = 0
+    """The runs that don't count, because the time ran out before they had ended."""
 
     @property
     def findings(self) -> dict[str, list[CaseRun]]:
@@ -136,6 +143,7 @@ class Search:
         self.progress = Progress()
         self._space, self._store, self._budget = space, store, budget
         self._source = source or RandomCases(space, seed, self.progress)
+        self._keeps_time = source is None and budget.seconds is not None  # a sweep ends by itself
         self._running: dict[Subcommand, CaseRun] = {}
         self._revision = revision_of(space.system)
         self._began = monotonic()
@@ -166,6 +174,9 @@ class Search:
                         break
                 sleep(POLL_SECONDS)
                 self._collect()
+                if self._is_over_time():
+                    self._cut_off()
+                    break
         except KeyboardInterrupt:
             progress.interrupted = True
         finally:
@@ -181,7 +192,45 @@ class Search:
         if self._budget.seconds is None:
             return float("inf")
         left = self._budget.seconds - (monotonic() - self._began)
-        return left - START_SECONDS - min(self._space.system.recovery, START_SECONDS)
+        return left - self._overhead()
+
+    def _overhead(self) -> float:
+        """Return the seconds that a run takes beyond its faults: as measured, once some have ended."""
+        beyond = [each.result.seconds - _fault_seconds(each.case) for each in self.progress.case_runs]
+        guess = START_SECONDS + min(self._space.system.recovery, START_SECONDS)
+        return max(guess, median(beyond)) if beyond and self._keeps_time else guess
+
+    def warning_about_time(self) -> str:
+        """Say that the search may take longer than its time, if one run can. That run is then finished."""
+        system, seconds = self._space.system, self._budget.seconds
+        patience, startup = real_patience(system.recovery) / SECOND, getattr(system, "startup", START_SECONDS)
+        if seconds is None or seconds >= startup + system.recovery + patience:
+            return ""
+        return (
+            f"--time {seconds:g} may not be met: the first run is always finished, and {system.name} gets up "
+            f"to {startup:g} s to start, and {patience:g} s to recover from a fault."
+        )
+
+    def _is_over_time(self) -> bool:
+        progress = self.progress
+        if not self._keeps_time or progress.seconds < OVERTIME_FACTOR * (self._budget.seconds or 0):
+            return False
+        return bool(progress.case_runs) or not self.warning_about_time()
+
+    def _cut_off(self) -> None:
+        """End the runs that still go on. One counts if it has a verdict, or seemed to be stuck."""
+        now, usual = self.progress.seconds, self._overhead() + self._space.system.recovery
+        for process in self._running:
+            process.interrupt()
+        for process in list(self._running):
+            verdict, begun = process.wait(), self._running.pop(process)
+            if verdict["valid"] in (True, False):
+                self._add(begun, verdict, process.store)
+            elif verdict.get("run") and now - begun.ended > _fault_seconds(begun.case) + usual:
+                self._add(begun, {**verdict, "reason": CUT_OFF}, process.store)
+            else:
+                self.progress.cut_off += 1
+        self._collect()
 
     def _wants_more(self) -> bool:
         started = len(self.progress.case_runs) + len(self._running)
@@ -299,6 +348,10 @@ class Search:
             shutil.rmtree(kept, ignore_errors=True)
             left.rename(kept)
         return reason.replace(str(left), str(kept)), kept
+
+
+def _fault_seconds(case: Case) -> float:
+    return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)
 
 
 def _is_torn_down(store: Path) -> bool:

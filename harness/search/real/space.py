@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from ...backends.capabilities import ONE_WORKLOAD, UNDESCRIBED, can
+from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
 from ...faults.kinds.administration import Maintenance
@@ -78,6 +78,8 @@ def open_space(options: RunOptions) -> Space:
     workloads = (spec.workload,) if options.workload or options.bugs or is_program else system.workloads
     sizes = [options.nodes]
     resizable = len(spec.members) == 3 and [each.fixed for each in system.roles.values()] == [False]
+    # Servers without a leader may keep three copies however many they are, and then not any majority serves.
+    resizable &= not can(system, OWN_CLIENT) or bool(system.leaders)
     if options.nodes is None and resizable and not is_program and not options.hosts:
         sizes.append(str(OTHER_SIZE))
     clusters = {each: prepare(replace(quiet, nodes=each)) for each in sizes}

@@ -42,6 +42,8 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
         "first_seed": seed,
         "seconds": round(progress.seconds, 1),
         "jobs": progress.most_at_once,
+        "cut_off": progress.cut_off,
+        "valid_run": next((str(each.run) for each in _valid(progress) if each.run), None),
         "violations": [_violation(name, case_runs) for name, case_runs in progress.findings.items()],
         "undecided": {
             "runs": len(undecided),
