@@ -156,7 +156,8 @@ def _remove_data(visit: Visit, report: _Report) -> None:
     else:
         visit.has_data = False
         unchecked = f"The adapter was told to remove {where}; without `guest_names`, that can't be checked."
-        report.done.append(f"Removed {where}." if removal.is_checked else unchecked)
+        gone = f"Removed {where}." if removal.was_found else f"{where} is gone."
+        report.done.append(gone if removal.is_checked else unchecked)
     visit.save()
 
 

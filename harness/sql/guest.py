@@ -287,7 +287,7 @@ def visit(
         if reference and not is_temporary(engine, endpoint):
             with suppress(OSError, RuntimeError):  # `--clean` finds the tables without a record, too
                 record.claim()
-                record.has_data = True
+                record.has_data, record.was_found = True, engine.in_a_file  # a path can't lead elsewhere
                 record.save()
 
         @stack.callback

@@ -6,6 +6,7 @@ import re
 import shutil
 from contextlib import ExitStack
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UndecidedError, UsageError
@@ -20,7 +21,6 @@ from .guest import Side
 
 if TYPE_CHECKING:
     from collections.abc import Collection
-    from pathlib import Path
 
     from ..support.visits import Visit
     from .engines import Engine
@@ -69,8 +69,11 @@ def remove_leftovers(
 def drop_tables_of(visit: Visit) -> list[str]:
     """Drop what a visit of this machine has left, and return its names. Raises as `remove_leftovers` does."""
     engine = registry.find("engines", visit.engine).make()
+    endpoint = Endpoint.parse(visit.endpoints[0])
+    if engine.in_a_file and not Path(endpoint.address + endpoint.path).parent.is_dir():
+        return []
     with ExitStack() as stack:
-        place = _Place(engine, Endpoint.parse(visit.endpoints[0]), visit.settings.get("accept", ()), stack)
+        place = _Place(engine, endpoint, visit.settings.get("accept", ()), stack)
         return place.remove([visit.guest])
 
 

@@ -45,7 +45,7 @@ class Visit:
     surroundings: Surroundings | None = field(default_factory=Surroundings.current)
     """None in version 1."""
     was_found: bool = False
-    """Whether some of its data has been removed already. Until then, to find none means a wrong place."""
+    """Whether its place is certain, as after a partial removal. If not, to find no data is suspect."""
 
     def __post_init__(self) -> None:
         self._lock: IO[bytes] | None = None

@@ -83,6 +83,27 @@ def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain
     assert not list(tmp_path.rglob("splitbrain_*"))
 
 
+@pytest.mark.slow
+def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_path, monkeypatch):
+    from splitbrain.support.visits import Visit
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    visit = Visit(
+        "splitbrain_0123456789ab",
+        "",
+        ["sqlite:gone/shop.db"],
+        {},
+        has_data=True,
+        engine="sqlite",
+        was_found=True,
+    )
+    visit.claim()
+    visit.save()
+    visit.release()
+    assert splitbrain("clean").out.endswith(" is gone.\n")
+    assert splitbrain("clean").out == "Nothing of ours was left.\n"
+
+
 def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
     from splitbrain.sql.guest import visit
     from splitbrain.support.guests import Endpoint
