@@ -12,10 +12,13 @@ They are never edited afterwards. Last, the package's version is raised above th
 import json
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tarfile
 import tempfile
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 import usage
@@ -29,14 +32,34 @@ def output(*command):
     return subprocess.run(command, cwd=TOP, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
+def run(program, words, cwd, env):
+    return subprocess.run([program, *words], cwd=cwd, env=env, capture_output=True, text=True, check=False)
+
+
 def install(commit, work):
     """Install a commit; return the folders of its source and of its programs."""
     output("git", "archive", "--output", work / "source.tar", commit)
     shutil.unpack_archive(work / "source.tar", work / "source")
     output(sys.executable, "-m", "venv", work / "venv")
-    # The examples import adapters, which import their client libraries.
-    output(work / "venv/bin/python", "-m", "pip", "install", "--quiet", f"{work / 'source'}[servers]")
+    # The examples import adapters, which import their client libraries. DuckDB has anomalies to store.
+    output(
+        work / "venv/bin/python", "-m", "pip", "install", "--quiet", f"{work / 'source'}[servers]", "duckdb"
+    )
     return work / "source", work / "venv/bin"
+
+
+@contextmanager
+def running_redis():
+    """Yield the URL of a server for the sample of a system that is already running."""
+    program = shutil.which("redis-server") or sys.exit("The sample of a running system needs redis-server.")
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    command = [program, "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as server:
+        try:
+            yield f"redis://127.0.0.1:{port}/0"
+        finally:
+            server.terminate()
 
 
 def make_samples(source, splitbrain, samples):
@@ -50,8 +73,9 @@ def make_samples(source, splitbrain, samples):
     (samples / "certificates").mkdir()
     busybox = shutil.which("busybox") or sys.exit("The sample of a compose project needs busybox-static.")
     shutil.copy(busybox, samples / "project")
-    for command in usage.MAKING:
-        print(usage.carry_out(splitbrain, command, samples).returncode, command)
+    with running_redis() as url:
+        for command in usage.MAKING:
+            print(usage.carry_out(splitbrain, command.replace("{redis}", url), samples).returncode, command)
     (samples / "project/busybox").unlink()
 
 
@@ -103,7 +127,7 @@ def add(revision):
     with tempfile.TemporaryDirectory(prefix="splitbrain-release-") as scratch:
         work = Path(scratch)
         source, programs = install(commit, work)
-        record, splitbrain = work / "record", [programs / "splitbrain"]
+        record, splitbrain = work / "record", partial(run, programs / "splitbrain")
         record.mkdir()
         interface = json.loads(output(programs / "python", HERE / "interface.py", source))
         write(record / "interface.json", interface)

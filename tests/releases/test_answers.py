@@ -3,25 +3,34 @@
 import json
 import shutil
 import subprocess
-import sys
 from functools import cache
 
 import pytest
 import usage
+from forking import forking
 from records import RELEASES, recorded, unpacked
 
-SPLITBRAIN = [sys.executable, "-m", "splitbrain"]
 SEARCHES = ("mutate kv", "explore kv")
-"""These are long and read nothing that a release stored, so CI runs each for one release only."""
+"""These are long, and read nothing that a release stored."""
+NEW_RUNS = ("run ", "campaign ", "maelstrom ", "conformance ", "shrink ", "serve ", *SEARCHES)
+"""These take seconds, so every push asks each of them for one release only: the last that answered it."""
 
 
 def answers():
     seen = set()
     for release in reversed(RELEASES):
         for command, then in recorded(release, "answers").items():
-            marks = pytest.mark.nightly if command.startswith(SEARCHES) and command in seen else ()
+            marks = [pytest.mark.every_push]
+            if command.startswith(NEW_RUNS) and command in seen:
+                marks = [pytest.mark.nightly] if command.startswith(SEARCHES) else []
             seen.add(command)
             yield pytest.param(release, command, then, id=f"{release} {command}", marks=marks)
+
+
+@pytest.fixture(scope="module")
+def splitbrain():
+    with forking() as run:
+        yield run
 
 
 @pytest.fixture(scope="session")
@@ -40,14 +49,14 @@ def samples(release, originals, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("release", "command", "then"), list(answers()))
-def test_a_command_answers_as_it_did(samples, command, then, conclusive):
+def test_a_command_answers_as_it_did(splitbrain, samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
     if is_real and "adapters/" in command:
         command += " --rate 200"  # at its recorded rate, one pair of operations overlaps, or none
     if command.startswith("maelstrom test"):
         command += " --seed 1"  # it has about ten operations, and some seeds draw only reads
     done = conclusive(
-        lambda: usage.carry_out(SPLITBRAIN, command, samples),
+        lambda: usage.carry_out(splitbrain, command, samples),
         lambda done: json.loads(done.stdout) if is_real else {},
     )
     now = usage.answer(done)

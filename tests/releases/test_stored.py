@@ -65,6 +65,7 @@ def test_a_run_of_servers_is_judged_again(seed, tmp_path, command):
 
 
 @pytest.mark.slow
+@pytest.mark.every_push
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_page_of_a_store_opens(release, tmp_path):
     store = unpacked(release, tmp_path) / "store"
@@ -156,6 +157,7 @@ def test_pruning_keeps_invalid_runs_of_the_first_release_and_what_it_cannot_read
     ],
 )
 @pytest.mark.slow
+@pytest.mark.every_push
 def test_a_newer_version_is_refused_by_name(stored, words, tmp_path, command, monkeypatch):
     monkeypatch.chdir(unpacked(SECOND, tmp_path))
     [file] = tmp_path.glob(stored)
@@ -192,6 +194,14 @@ def test_whatever_is_stored_today_states_its_version(tmp_path, command, monkeypa
     assert tomllib.loads((tmp_path / "new/findings.toml").read_text())["version"] == 1
     [lines] = tmp_path.glob("new/campaigns/2*/runs.jsonl")
     assert {json.loads(line)["version"] for line in lines.read_text().splitlines()} == {1}
+
+
+def test_the_record_of_a_killed_run_against_a_running_system_is_read(tmp_path, command, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(unpacked("6fd40c3", tmp_path) / "state"))
+    said = command("models")[1]
+    assert ("The fault flag-" in said, "`rm -f flag`" in said, "may still be at redis://" in said) == (
+        True,
+    ) * 3
 
 
 def test_the_corpus_of_a_guided_campaign_opens_and_is_left_as_it_is(tmp_path, command):

@@ -8,7 +8,6 @@ import hashlib
 import json
 import os
 import shlex
-import subprocess
 
 USAGE_ERROR = 64
 SIM = "--on sim --rate 5 --store store"
@@ -19,7 +18,41 @@ COUNTERS = ("examples/counter.py:CounterSystem", "examples/counter.py:Counters")
 ADAPTERS = ("adapters/stored.toml", "adapters/stored.py")
 QUEUE = "examples/tiny_queue/adapter.py:TinyQueue"
 
+
+def _history(*operations):
+    """Return the lines of operations that follow each other: outcome, function, argument and result."""
+    return "".join(
+        json.dumps({"process": process, "type": kind, "f": f, "value": value}) + "\n"
+        for process, (outcome, f, argument, result) in enumerate(operations)
+        for kind, value in (("invoke", argument), (outcome, result))
+    )
+
+
+def _transfer(outcome, amount, source="a", target="b"):
+    value = {"from": source, "to": target, "amount": amount}
+    return outcome, "transfer", value, value
+
+
+INSERT = ("ok", "txn", [["insert", 1, 1]], [["insert", 1, 1]])
+PROVED = {"seen": "closed-predicate", "missed": "closed-predicate", "shortfall": "bank"}
+
 FILES = {
+    "histories/seen.jsonl": _history(INSERT, ("ok", "txn", [["rp", True, None]], [["rp", True, {"1": 1}]])),
+    "histories/missed.jsonl": _history(INSERT, ("ok", "txn", [["rp", True, None]], [["rp", True, {}]])),
+    # The transfers that timed out can explain each of the two gains of b, but not both.
+    "histories/shortfall.jsonl": _history(
+        ("ok", "read", None, {"a": 9000, "b": 0}),
+        *(_transfer("info", amount) for amount in range(1, 61)),
+        ("ok", "read", None, {"a": 8000, "b": 1000}),
+        ("ok", "read", None, {"a": 7000, "b": 2000}),
+    ),
+    # While this fault is on, the record of what the run has to undo is complete.
+    "faults.toml": """\
+[faults.flag]
+begin = "touch flag; mkdir -p state; cp -r $XDG_STATE_HOME/splitbrain state"
+end = "rm -f flag"
+probe = "test -e flag"
+""",
     "night.toml": """\
 seed = 1
 shrink = 0
@@ -64,6 +97,12 @@ MAKING = (
     f"explore ./{ADAPTERS[1]}:Stored --faults kill --time 15 --seed 1 --jobs 1 --store searched",
     "sql sqlite: --trials 40 --store levels",
     "sql duckdb: --trials 40 --expect serializable --store levels",
+    *(
+        f"check histories/{name}.jsonl --model {model} --certificate certificates/{name}.json"
+        for name, model in PROVED.items()
+    ),
+    "run redis --at {redis} --commands faults.toml --time-limit 12 --seed 1 --rate 50 --store running",
+    "explore examples/volatile.py:Volatile --seeds 50 --seed 0 --jobs 1 --store explored",
     "campaign night.toml --store store --jobs 1",
     "campaign guided.toml --store guided --jobs 1",
     "findings known {finding} --until 2099-01-01 --why sample --store store",
@@ -86,6 +125,9 @@ USING = (
         for seed in (1001, 1002, 1003, 2004, 1005)
         for name in ("linearizable", "liveness", "raft-invariants", "raft")
     ),
+    *(f"verify certificates/{name}.json histories/{name}.jsonl --json" for name in PROVED),
+    *(f"{verb} running/redis/latest --json" for verb in ("check", "report")),
+    "findings --store explored --json",
     f"convert {STALE} stale.edn",
     "conformance examples/lockstep_store.py --runs 1 --json",
     "check examples/counter.jsonl --model examples/counter_model.py:Counter --json",
@@ -147,7 +189,10 @@ USING = (
 
 
 def carry_out(splitbrain, command, folder):
-    """Run one of the commands in the folder of the samples, and return the finished process."""
+    """Run one of the commands in the folder of the samples, and return the finished process.
+
+    `splitbrain` is a function that takes the command's words, its folder and its variables.
+    """
     if "{finding}" in command:
         listed = carry_out(splitbrain, "findings --store store --json", folder)
         if listed.returncode == USAGE_ERROR:
@@ -158,8 +203,7 @@ def carry_out(splitbrain, command, folder):
         matches = sorted(folder.glob(word)) if "*" in word else []
         words.append(str(matches[0].relative_to(folder)) if matches else word)
     environment = {**os.environ, "XDG_STATE_HOME": str(_trusting(folder))}
-    command = [*splitbrain, *words]
-    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    return splitbrain(words, folder, environment)
 
 
 def _trusting(folder):
