@@ -22,14 +22,15 @@ TESTS =
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo test test-all lint nightly bench matrix rates release site clean help
+.PHONY: always demo test test-all test-push lint nightly bench matrix rates release site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
-	@echo "make test-all the slow ones too, as CI does"
+	@echo "make test-all the slow ones too"
+	@echo "make test-push PART=3/16  what a push runs: the quick tests, those marked every_push, and that part of the slow ones"
 	@echo "make lint     ruff, strict mypy, the layer contract"
-	@echo "make nightly  the long tests, as root: installs their servers and takes hours. TESTS=tests/hosts runs a part"
+	@echo "make nightly  the long tests, as root: installs their servers, and runs the parts that are left. PART=3 runs one"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
@@ -76,13 +77,13 @@ test: $(VENV)/compiled
 test-all: $(VENV)/compiled
 	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
+test-push: $(VENV)/installed
+	$(BIN)/pytest -m 'every_push or not nightly' --part=$(or $(PART),1/16) -n $(WORKERS) --dist worksteal $(TESTS)
+
 nightly: $(VENV)/installed
 	.ci/install nightly
 	$(PIP) 'splitbrain[docs,nightly]'
-	. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS)
-	@# Exit code 5 means that TESTS has none of these.
-	. .ci/environment && $(BIN)/pytest -m 'hypothesis and not nightly' --hypothesis-profile fresh $(TESTS) || test $$? -eq 5
-	$(if $(TESTS),,$(BIN)/python benchmarks/mutants.py)
+	$(if $(TESTS),. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS),.ci/night $(PART))
 
 lint: $(VENV)/installed
 	$(BIN)/ruff check .

@@ -16,6 +16,7 @@ from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 from random import Random
+from zlib import crc32
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -168,7 +169,10 @@ def _reason_to_retry(verdict, stall):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--record-passed", type=Path, metavar="FILE", help="list the tests that passed there")
+    parser.addoption("--record-passed", type=Path, metavar="FILE", help="add each test that passes to it")
+    parser.addoption(
+        "--part", metavar="K/N", help="of the slow and nightly tests without every_push, run only this part"
+    )
     parser.addoption("--leave-out", type=Path, metavar="FILE", help="deselect the tests that it lists")
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run files and their tests in random order")
     parser.addoption(
@@ -176,9 +180,26 @@ def pytest_addoption(parser):
     )
 
 
-def pytest_terminal_summary(terminalreporter, config):
-    if record := config.getoption("--record-passed"):
-        record.write_text("\n".join(report.nodeid for report in terminalreporter.stats.get("passed", ())))
+class PassedTests:
+    """Lists each test as soon as it has passed, so that a run that is killed can be resumed."""
+
+    def __init__(self, path):
+        self._path, self._called = path, set()
+
+    def pytest_runtest_logreport(self, report):
+        if report.passed and report.when == "call":
+            self._called.add(report.nodeid)
+        elif report.passed and report.when == "teardown" and report.nodeid in self._called:
+            with self._path.open("a") as file:
+                file.write(f"{report.nodeid}\n")
+
+
+def pytest_configure(config):
+    if (record := config.getoption("--record-passed")) and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(PassedTests(record))
+
+
+def pytest_terminal_summary(terminalreporter):
     retries = [
         f"{report.nodeid}: {reason}"
         for reports in terminalreporter.stats.values()
@@ -216,11 +237,35 @@ def _reason_to_skip(report):
     return reason.removeprefix("Skipped: ")
 
 
+def _in_other_parts(items, part):
+    """Yield the IDs of the dear tests that are not in a part such as "3/16".
+
+    The cases of a function cost about the same, so they are dealt out in turn. The function's name chooses
+    the first part, so no test changes its part when other functions come or go.
+    """
+    number, parts = map(int, part.split("/"))
+    if not 1 <= number <= parts:
+        raise pytest.UsageError(f"There is no part {part}: the first is 1/{parts}.")
+    dealt = Counter()
+    for item in items:
+        marks = {mark.name for mark in item.iter_markers()}
+        if marks & {"slow", "nightly"} and "every_push" not in marks:
+            function = item.nodeid.partition("[")[0]
+            dealt[function] += 1
+            if (crc32(function.encode()) + dealt[function]) % parts != number - 1:
+                yield item.nodeid
+
+
+@pytest.hookimpl(tryfirst=True)  # a test's part must not depend on what -m and -k select
 def pytest_collection_modifyitems(config, items):
+    left_out = set()
+    if part := config.getoption("--part"):
+        left_out.update(_in_other_parts(items, part))
     if record := config.getoption("--leave-out"):
-        listed = set(record.read_text().split("\n"))
-        config.hook.pytest_deselected(items=[item for item in items if item.nodeid in listed])
-        items[:] = [item for item in items if item.nodeid not in listed]
+        left_out.update(record.read_text().split("\n"))
+    if left_out:
+        config.hook.pytest_deselected(items=[item for item in items if item.nodeid in left_out])
+        items[:] = [item for item in items if item.nodeid not in left_out]
     seed = config.getoption("--shuffle")
     if seed is None:
         # The tests that mostly wait come first, so that others compute meanwhile (one worker gets them).

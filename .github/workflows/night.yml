@@ -1,0 +1,42 @@
+# The night's tests: a job for each part of `make nightly`. The night's campaign is in campaign.yml.
+name: night
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      parts: ${{ steps.parts.outputs.names }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: parts
+        run: echo "names=$(.ci/night --list)" >>"$GITHUB_OUTPUT"
+
+  part:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: debian:12
+      # Tests make network namespaces and mount file systems. An init process reaps the nodes that they kill.
+      options: --privileged --init
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git make python3-dev python3-venv gcc
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make nightly PART=${{ matrix.part }}

@@ -1,0 +1,32 @@
+# The checks of a push. `.ci/run` installs what it needs, and runs on any Debian 12 as root.
+name: push
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: push-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container:
+      image: debian:12
+      # Tests make network namespaces and mount file systems. An init process reaps the nodes that they kill.
+      options: --privileged --init
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
