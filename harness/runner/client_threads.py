@@ -1,4 +1,7 @@
-"""The interpreter's logical threads, each with its current process number and client session."""
+"""The interpreter's logical threads, each with its current process number and client session.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
+"""
 
 from __future__ import annotations
 

@@ -16,6 +16,8 @@ network, disk, clock, workload and faults don't reshuffle each other.
 The function is SplitMix64 (Steele, Lea & Flood, "Fast Splittable Pseudorandom Number Generators",
 OOPSLA 2014, figure 16): a Weyl sequence, scrambled. Its period of 2**64 and its quality are ample
 for choosing operations. The state of an address is its hash.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations

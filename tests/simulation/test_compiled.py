@@ -1,10 +1,10 @@
 """Compiled modules do what their sources say, and are never used for other sources."""
 
-import os
 import subprocess
 import sys
 from contextlib import nullcontext
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
@@ -13,18 +13,7 @@ from splitbrain.kernels.runtime import by_package, compiled_folder, is_compiled,
 
 needs_compiler = pytest.mark.skipif(not is_compiled(columns.largest), reason="nothing is compiled")
 
-RUNS = """
-from splitbrain.search.generate.cases import draw, survey
-from splitbrain.search.generate.space import Limits
-from splitbrain.simulation.simulate import simulate
-
-space = survey("paxos", (), Limits())
-cases = [draw(space, seed) for seed in range(10)]
-assert any(case.environment.network.adversary for case in cases)
-for case in cases:
-    outcome = simulate(case, space.resolve(case), trace=True)
-    print(outcome.trace.digest(), outcome.lines)
-"""
+COMPARE = Path(__file__).parents[2] / "kernel_build/compare_traces.py"
 
 
 @needs_compiler
@@ -35,13 +24,10 @@ def test_every_listed_module_is_compiled():
 
 
 @needs_compiler
-@pytest.mark.slow
+@pytest.mark.nightly
 def test_seeds_give_the_same_runs_compiled_and_uncompiled():
-    compiled, plain = (
-        subprocess.check_output([sys.executable, "-c", RUNS], env=os.environ | {"SPLITBRAIN_UNCOMPILED": off})
-        for off in "01"
-    )
-    assert compiled == plain
+    """CI compares fewer seeds with each wheel that it builds."""
+    assert subprocess.check_output([sys.executable, COMPARE, "40"]).startswith(b"600 simulated runs have")
 
 
 @needs_compiler

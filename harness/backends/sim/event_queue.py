@@ -3,6 +3,8 @@
 It uses one thread, and no real clock or sockets. A heap entry is (time, number, function, arguments). The
 number increases with each entry, so calls due at the same time run in scheduling order, independent of
 Python's hashes.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations

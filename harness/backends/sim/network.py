@@ -2,6 +2,8 @@
 
 Links between nodes are connectionless. A message that is in flight or held when its destination dies may
 reach the next incarnation. Receivers must check `drops` before they accept a message.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations
