@@ -6,6 +6,9 @@ search). Invalid outranks unknown, which outranks valid.
 
 from __future__ import annotations
 
+import os
+import sys
+import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias
@@ -43,6 +46,26 @@ class CheckResult:
     """Time spent deciding, without reading the file, in seconds."""
     cause: str = ""
     """Why it is unknown, as a value of `splitbrain.verdict.Cause`, where that was recorded."""
+
+    def __bool__(self) -> bool:
+        return truth_of(self.valid, "result.valid", self.reason)
+
+
+def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
+    """Return True, as the truth value of a result, unless that would let `assert result` hide a failure.
+
+    Released programs may write `if result:` to tell it from None, so a result that is not valid can't simply
+    be false: they would overlook it. They get a warning, and a test of pytest fails.
+    """
+    caller = sys._getframe(2).f_globals.get("__name__", "")  # noqa: SLF001  as `warnings` finds it
+    if valid is True or caller.startswith("splitbrain."):
+        return True
+    said = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
+    advice = f"To ask without failing, write `{field_name} is True`."
+    if "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ:
+        raise AssertionError(f"{said}\n{advice}")
+    warnings.warn(f"This counts as true, although it is {said} Write `{field_name} is True`.", stacklevel=3)
+    return True
 
 
 def worst(verdicts: Sequence[Valid]) -> Valid:

@@ -7,12 +7,11 @@ run valid but changes the exit code. The JSON form is what `--json` prints and w
 
 from __future__ import annotations
 
-import warnings
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, worst
+from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
 
 from .compat.verdicts import VERSION, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
@@ -184,14 +183,7 @@ class Verdict:
     """The history as it was read, after `check` of a single one. It is not part of the JSON."""
 
     def __bool__(self) -> bool:
-        """Be true, as in every release, but warn if that may let `assert verdict` hide a failure."""
-        if self.valid is not True:
-            warnings.warn(
-                "A Verdict is always true, although this one is not valid. Write `verdict.valid is True`, or "
-                "use splitbrain.testing.assert_consistent.",
-                stacklevel=2,
-            )
-        return True
+        return truth_of(self.valid, "verdict.valid", self.reason)
 
     @property
     def certificate(self) -> Certificate | None:

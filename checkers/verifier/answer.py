@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from ..result import Valid
+from ..result import Valid, truth_of
 
 
 @dataclass(frozen=True)
@@ -22,6 +20,9 @@ class Verification:
     checked: int = 0
     limited: bool = False
     """Whether more time or memory might have decided it."""
+
+    def __bool__(self) -> bool:
+        return truth_of(self.holds, "verification.holds", self.reason)
 
 
 def plural(count: int, noun: str) -> str:

@@ -3,6 +3,7 @@
 import inspect
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -38,11 +39,26 @@ def test_an_option_of_servers_reaches_the_run():
         splitbrain.run("raft", disk="ext4", allow=["."])
 
 
-def test_a_verdict_stays_true_but_warns_where_that_hides_a_failure():
+def failing_results():
+    stale = RECORDED / "register-stale-read.jsonl"
+    invalid = splitbrain.check(stale, "register")
+    refused = splitbrain.verify(invalid.certificate, RECORDED / "register-crashed-write-seen.jsonl")
+    return invalid, replace(invalid, valid="unknown"), invalid.checks[0], refused
+
+
+def test_asserting_a_result_fails_a_test_unless_it_is_valid():
     assert splitbrain.check(RECORDED / "register-crashed-write-seen.jsonl", "register")
-    with pytest.warns(UserWarning, match=r"verdict\.valid is True") as warned:
-        assert splitbrain.check(RECORDED / "register-stale-read.jsonl", "register")
-    assert warned[0].filename == __file__
+    for result in failing_results():
+        with pytest.raises(AssertionError, match=r"^(INVALID|UNKNOWN): "):
+            assert result
+
+
+def test_outside_of_tests_a_result_stays_true_but_warns_where_that_hides_a_failure(monkeypatch):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
+    for result in failing_results():
+        with pytest.warns(UserWarning, match=r"\.(valid|holds) is True") as warned:
+            assert result
+        assert warned[0].filename == __file__
 
 
 def test_names_of_version_0_3_still_work():
