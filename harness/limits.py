@@ -58,9 +58,11 @@ class Bounds(NamedTuple):
     kind: type[int | float]
     positive: bool
     most: float | None = None
+    is_duration: bool = False
+    """Whether they are seconds, which may also be written as `5m` or `2h`."""
 
 
-TIME = Bounds(float, positive=True, most=DURATION.most)
+TIME = Bounds(float, positive=True, most=DURATION.most, is_duration=True)
 """A longer time is a typing error, and would overflow a poll's timeout."""
 
 

@@ -59,7 +59,7 @@ class CheckKeywords(TypedDict, total=False):
     initials: dict[Any, Any] | None
     null: Any
     consistency: str | None
-    timeout: float | None
+    timeout: float | str | None
     max_memory: int | None
     sensitivity: bool | None
 
@@ -126,6 +126,10 @@ class CheckOptions:
         Raises:
             UsageError: an option does not exist, or does not take that value.
         """
+        if isinstance(keywords.get("timeout"), str):
+            from ..support.durations import as_seconds  # noqa: PLC0415  keeps a check's start short
+
+            keywords["timeout"] = as_seconds(keywords["timeout"], "`timeout`")
         for name, value in keywords.items():
             _validate(name, value)
         given = {name: value for name, value in keywords.items() if value is not None or name == "initial"}

@@ -36,6 +36,7 @@ from .explore_real import explore_real, usual_backend
 from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
 from .help import OptionsByTopic
 from .options import (
+    BUDGET,
     JOBS,
     completing,
     emit,
@@ -89,7 +90,7 @@ MAX_UNDECIDED_KEPT = 3
 )
 @click.option(
     "--lease",
-    type=float,
+    type=BUDGET,
     metavar="S",
     help="Seconds that a sweep's stall has to outlast [default: those of a Redis lock, or 1].",
 )
@@ -101,7 +102,7 @@ MAX_UNDECIDED_KEPT = 3
 @click.option("--keep-going", is_flag=True, help="Continue after the first violation.")
 @click.option(
     "--shrink",
-    type=click.FloatRange(min=0, max=86_400),
+    type=BUDGET,
     metavar="S",
     help="On processes: seconds for repeating and shrinking each finding, 0 for none [default: 300].",
 )

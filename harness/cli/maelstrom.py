@@ -9,7 +9,7 @@ import click
 
 from ..runner.prepare import RunOptions, prepare
 from ..spec.members import arguments_as_settings
-from .options import COUNT, POSITIVE, SECONDS, json_option, store_option
+from .options import COUNT, POSITIVE, RATE, SECONDS, json_option, store_option
 from .run import show_run
 from .run_flags import fault_names
 
@@ -33,7 +33,7 @@ def maelstrom() -> None:
 @click.option("--nodes", metavar="NAME,...", help="One node per name. They are renamed n0, n1, ...")
 @click.option("--concurrency", default="1n", metavar="N", help="Clients; 2n is two per node.")
 @click.option("--time-limit", type=SECONDS, default=60, metavar="S", help="Seconds of load.")
-@click.option("--rate", type=SECONDS, default=5, metavar="R", help="Requests per second.")
+@click.option("--rate", type=RATE, default=5, metavar="R", help="Requests per second.")
 @click.option(
     "--nemesis", callback=fault_names, metavar="NAME,...", help="Faults: partition, kill, pause, ..."
 )

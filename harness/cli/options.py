@@ -43,6 +43,24 @@ class FiniteRange(click.FloatRange):
         return ""
 
 
+class Duration(FiniteRange):
+    """Seconds in a range, which may also be typed as `5m` or `2h`."""
+
+    name = "duration"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
+        """Convert a text, or fail with a sentence."""
+        try:
+            float(value)
+        except ValueError:
+            from ..support.durations import EXAMPLES, seconds_in  # noqa: PLC0415  keeps a check's start short
+
+            if (seconds := seconds_in(value)) is None:
+                self.fail(f"{value!r} is not {EXAMPLES}", param, ctx)
+            value = seconds
+        return super().convert(value, param, ctx)
+
+
 class WholeNumber(click.IntRange):
     """A whole number of at least `min`, and at most `max` if there is one."""
 
@@ -69,11 +87,12 @@ def number_within(bounds: limits.Bounds) -> FiniteRange | WholeNumber:
     """Return the type of a flag that takes such numbers."""
     if bounds.kind is int:
         return WholeNumber(min=int(bounds.positive), max=None if bounds.most is None else int(bounds.most))
-    return FiniteRange(min=0, max=bounds.most, min_open=bounds.positive)
+    return (Duration if bounds.is_duration else FiniteRange)(min=0, max=bounds.most, min_open=bounds.positive)
 
 
 SECONDS = number_within(limits.TIME)
 BUDGET = number_within(limits.TIME._replace(positive=False))
+RATE = number_within(limits.TIME._replace(is_duration=False))
 COUNT = WholeNumber(min=0)
 POSITIVE = WholeNumber(min=1)
 JOBS = WholeNumber(min=1, max=limits.JOBS.most)

@@ -73,6 +73,8 @@ CLIENT_LIBRARIES = {
 LOCKSTEP = "splitbrain.systems.lockstep.executable"
 """The module that makes a system of a lockstep program."""
 
+ABBREVIATIONS = {("systems", "2pc"): "two-phase-commit", ("systems", "3pc"): "three-phase-commit"}
+
 NAME = "a name of letters, digits, '-', '_' and '.'"
 PLAIN = re.compile(r"\w[\w.-]*")
 """Names are used as folder names, so `../../x` must not match."""
@@ -168,6 +170,11 @@ def names(kind: str) -> list[str]:
     return sorted({point.name for point in _registered(kind)})
 
 
+def current_name(kind: str, name: str) -> str:
+    """Return the registered name for which an abbreviation or an old name stands; any other as it is."""
+    return (ABBREVIATIONS | REGISTERED).get((kind, name), name)
+
+
 def registered_as(kind: str, name: str) -> str | None:
     """Return the reference for which a name is registered, without loading anything."""
     return next((point.value for point in _registered(kind) if point.name == name), None)
@@ -182,7 +189,7 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
         UsageError: there is no such thing (the sentence lists the known ones), its file or module can't be
             loaded, or it lacks something that this kind must have (the sentence names it).
     """
-    name = REGISTERED.get((kind, name), name)
+    name = current_name(kind, name)
     lent = LENT.get().get((kind, name))
     if lent is not None:
         value = _fitting(kind, lent, name)

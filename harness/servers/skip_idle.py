@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Any
 
-from ..errors import UsageError, check_limit
+from ..errors import check_limit
 from ..limits import DURATION
+from ..support.durations import as_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -14,9 +14,6 @@ if TYPE_CHECKING:
 SKIP_IDLE = "server.skip_idle"
 TRUE_TIME = "server.true_time"
 """Set by `replay --true-time`: the run waits as long as `--skip-idle` allows, and skips nothing."""
-UNIT_SECONDS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
-_NUMBER = r"\d+(?:\.\d+)?"
-_PART = rf"({_NUMBER}) ?(min|[smhd]) ?"
 
 
 def skip_idle_seconds(settings: Mapping[str, Any]) -> float:
@@ -25,11 +22,6 @@ def skip_idle_seconds(settings: Mapping[str, Any]) -> float:
     Raises:
         UsageError: the setting is no duration.
     """
-    text = str(settings.get(SKIP_IDLE, 0)).strip().lower()
-    if re.fullmatch(_NUMBER, text):
-        text += "s"
-    if not re.fullmatch(f"(?:{_PART})+", text):
-        raise UsageError(f"--skip-idle takes a duration such as 90s, 15m or 2h, not {text!r}.")
-    seconds = sum(float(number) * UNIT_SECONDS[unit] for number, unit in re.findall(_PART, text))
+    seconds = as_seconds(str(settings.get(SKIP_IDLE, 0)), "--skip-idle")
     check_limit(DURATION, seconds, "give --skip-idle a shorter one")
     return seconds

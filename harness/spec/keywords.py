@@ -10,6 +10,7 @@ from typing import Any
 from ..backends.hosts.inventory import read_host, read_hosts
 from ..errors import UsageError, meant
 from ..limits import Bounds
+from ..support.durations import as_seconds
 from .members import arguments_as_settings, as_typed
 from .options import OPTIONS, RunKeywords, RunOptions, with_settings
 
@@ -30,24 +31,27 @@ def run_options(system: str, keywords: Mapping[str, Any], others: tuple[str, ...
             raise UsageError(
                 f"There is no option {name!r}{meant(name, known)}; the options are {', '.join(known)}."
             )
-        _check(name, value)
+        given[name] = _checked(name, value)
     given = with_settings({name: _converted(name, value) for name, value in given.items()})
     given["settings"] += arguments_as_settings(given.pop("arguments", ()))
     return RunOptions(system, **given)
 
 
-def _check(name: str, value: Any) -> None:
+def _checked(name: str, value: Any) -> Any:
     takes = OPTIONS[name].takes if name in OPTIONS else None
     if not isinstance(takes, Bounds):
         if takes and value not in takes:
             raise UsageError(f"`{name}` must be one of {', '.join(takes)}, not {value!r}.")
-        return
+        return value
+    if takes.is_duration:
+        value = as_seconds(value, f"`{name}`")
     # Not `takes.most`: released programs may pass more, and `prepare` checks the size of the run.
     is_number = isinstance(value, int | takes.kind) and 0 <= value < math.inf
     if not is_number or (takes.positive and not value):
         whole = "whole " if takes.kind is int else ""
         least = "above 0" if takes.positive else "of at least 0"
         raise UsageError(f"`{name}` must be a {whole}number {least}, not {value!r}.")
+    return value
 
 
 def _converted(name: str, value: Any) -> Any:

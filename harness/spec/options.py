@@ -94,7 +94,7 @@ class RunKeywords(TypedDict, total=False):
         ),
     ]
     time_limit: Annotated[
-        float | None,
+        float | str | None,
         Option(
             "S",
             "Seconds under load and faults. The system then gets a few more to recover [default: 30].",
@@ -118,7 +118,7 @@ class RunKeywords(TypedDict, total=False):
         ),
     ]
     operation_timeout: Annotated[
-        float | None,
+        float | str | None,
         Option(
             "S",
             "Seconds after which a client stops waiting. The outcome of its operation is then unknown "
@@ -127,7 +127,7 @@ class RunKeywords(TypedDict, total=False):
         ),
     ]
     fault_interval: Annotated[
-        float | None,
+        float | str | None,
         Option(
             "S",
             "About how many seconds a long fault or gap lasts [default: what SYSTEM needs to recover].",

@@ -23,6 +23,7 @@ from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
 from ..spec.keywords import run_options
 from ..spec.record import read_record
+from ..support.durations import as_seconds
 from ..support.guests import secrets_forgotten
 from .failures import Inconclusive, SimulationFailure, ViolationFound
 from .simulating import reference
@@ -45,7 +46,7 @@ class Deployment(NamedTuple):
 def deploy(
     tested: type[System] | str,
     *,
-    seconds: float = DEFAULT_SECONDS,
+    seconds: float | str = DEFAULT_SECONDS,
     directory: Path | str | None = None,
     **options: Unpack[RunKeywords],
 ) -> Deployment:
@@ -73,7 +74,7 @@ def deploy(
     if asked.on is None and not (asked.hosts or options.get("at")):  # a bug's default may be simulation
         asked = replace(asked, on=usual_backend(registry.find("systems", system).value))
     if asked.plan is None and asked.time_limit is None:
-        asked = replace(asked, time_limit=seconds)
+        asked = replace(asked, time_limit=as_seconds(seconds, "`seconds`"))
     store = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
     with secrets_forgotten():
         verdict, run = execute_run(prepare(asked), store)

@@ -1,0 +1,54 @@
+"""Every option that takes a duration takes it as people type it."""
+
+import click
+import pytest
+
+from splitbrain.analysis.options import CheckOptions
+from splitbrain.cli import command
+from splitbrain.cli.options import Duration
+from splitbrain.errors import UsageError
+from splitbrain.plugins import registry
+from splitbrain.spec.keywords import run_options
+from splitbrain.support.durations import seconds_in
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [("90", 90), ("5m", 300), ("2h", 7200), ("1h 30min", 5400), (" 1.5S", 1.5), ("250ms", 0.25)],
+)
+def test_a_duration_is_read(text, seconds):
+    assert seconds_in(text) == seconds
+
+
+@pytest.mark.parametrize("text", ["", "m", "5x", "-5m", "5m3", "1,5m", "soon"])
+def test_anything_else_is_no_duration(text):
+    assert seconds_in(text) is None
+
+
+def options_of(group):
+    context = click.Context(group)
+    for name in group.list_commands(context):
+        found = group.get_command(context, name)
+        yield from ((name, each) for each in found.params if isinstance(each, click.Option))
+        yield from options_of(found) if isinstance(found, click.Group) else ()
+
+
+def test_each_flag_in_seconds_takes_minutes():
+    in_seconds = [(name, each) for name, each in options_of(command) if each.metavar in ("S", "SECONDS")]
+    plain = [(name, each.opts[0]) for name, each in in_seconds if not isinstance(each.type, Duration)]
+    assert plain == [("explain", "--around")]  # a moment of the history, which may count from 1970
+    assert in_seconds[0][1].type.convert("2m", None, None) == 120
+    with pytest.raises(click.BadParameter, match="such as 90, 5m or 2h"):
+        in_seconds[0][1].type.convert("2 weeks", None, None)
+
+
+def test_keywords_take_minutes_too():
+    assert (
+        run_options("raft", {"time_limit": "5m"}).time_limit == CheckOptions.of(timeout="5m").timeout == 300
+    )
+    with pytest.raises(UsageError, match="`time_limit` takes a duration"):
+        run_options("raft", {"time_limit": "long"})
+
+
+def test_2pc_names_two_phase_commit():
+    assert registry.find("systems", "2pc") == registry.find("systems", "two-phase-commit")
