@@ -116,12 +116,20 @@ class Node(contract.BaseNode):
         self._asked: dict[str, _Asked] = {}
         table = handlers_of(type(self))
         self._on, self._serve, self._wrote = table["on_"], table["serve_"], table["wrote_"]
+        self._effects_of_setup = self.effects
         self.setup()
+        if self.newest is not None:
+            raise ContractError(
+                f"{self.name} writes a record in `setup`, before its log is replayed; do that in `started`"
+            )
 
     # Hooks that a system may override.
 
     def setup(self) -> None:
-        """Create the initial state, before any record is replayed."""
+        """Create the initial state, before any record is replayed.
+
+        Timers, messages and notes take effect at the start. `now` and `random` are not set until `started`.
+        """
 
     def started(self) -> None:
         """Run at each start, after all records were replayed."""
@@ -375,6 +383,7 @@ class Node(contract.BaseNode):
         self.refuse(request, MALFORMED_REQUEST, why, after=None)
 
     def _recover(self, event: Started) -> None:
+        self.effects, self._effects_of_setup = self._effects_of_setup, []
         self.random = Random(f"{event.seed} {self.name}")
         self._replay(self.surviving(event))
         self.started()

@@ -1,4 +1,4 @@
-"""`splitbrain init`: write a starter for testing one's own server."""
+"""`splitbrain init`: write a starter for testing one's own server, or a copy of a reference system."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ..errors import UsageError, writing
-from .options import emit
+from .options import completing, emit
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -39,12 +39,22 @@ PLACEHOLDER = "mydb"
 
 @click.command()
 @click.argument("file", type=click.Path(path_type=Path), required=False)
-def init(file: Path | None) -> None:
+@click.option(
+    "--copy",
+    "system",
+    metavar="SYSTEM",
+    shell_complete=completing("systems"),
+    help="Copy this reference system, such as raft, into the folder FILE [default: mySYSTEM].",
+)
+def init(file: Path | None, system: str | None = None) -> None:
     """Write a starter for testing your own server: FILE ends with .py or .toml [default: mydb.py].
 
     A small server is written beside it, so the starter runs as it is. No file is overwritten.
     Without FILE, a folder with a compose file gets test commands for that project instead.
     """
+    if system is not None:
+        _init_copy(system, file or Path(f"my{system.replace('-', '_')}"))
+        return
     project = next((Path(name) for name in COMPOSE_FILES if Path(name).is_file()), None)
     if file is None and project is not None:
         _init_project(project)
@@ -52,7 +62,8 @@ def init(file: Path | None) -> None:
     file = file or Path(f"{PLACEHOLDER}.py")
     if file.suffix not in (".py", ".toml"):
         raise UsageError(
-            f"{file} must end with .py for a Python class, or with .toml for an adapter without Python."
+            f"{file} must end with .py for a Python class, or with .toml for an adapter without Python. "
+            "To begin with a reference system in that folder, add --copy raft."
         )
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_-]*", file.stem):
         raise UsageError(
@@ -70,6 +81,23 @@ def init(file: Path | None) -> None:
     place = str(file) if file.is_absolute() else f"./{file}"
     reference = f"{place}:{name}" if file.suffix == ".py" else place
     emit(f"Wrote {' and '.join(map(str, written))}. Try it:\n\n    splitbrain run {shlex.quote(reference)}")
+
+
+def _init_copy(system: str, folder: Path) -> None:
+    from .copying import copy_of  # noqa: PLC0415  keeps --help fast
+
+    if not re.fullmatch(r"[A-Za-z]\w*", folder.name, re.ASCII) or keyword.iskeyword(folder.name):
+        raise UsageError(
+            f"The copy is a Python package, so the name of {folder} must begin with a letter, have only "
+            "letters, digits and _, and be no keyword."
+        )
+    texts, reference = copy_of(system, folder)
+    _write(texts)
+    emit(
+        f"Wrote {len(texts)} files to {folder}. Run the copy, and search it for bugs:\n\n"
+        f"    splitbrain run {shlex.quote(reference)} --on sim\n"
+        f"    splitbrain explore {shlex.quote(reference)}"
+    )
 
 
 def _init_project(project: Path) -> None:

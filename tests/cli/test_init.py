@@ -5,6 +5,8 @@ import subprocess
 
 import pytest
 
+from splitbrain.plugins import registry
+
 
 def init(splitbrain, folder, *arguments):
     return splitbrain("init", *arguments, json_output=False, cwd=folder)
@@ -55,3 +57,47 @@ def test_both_kinds_share_the_server_and_nothing_is_overwritten(splitbrain, tmp_
         ended = init(splitbrain, tmp_path, name)
         assert (ended.code, words in ended.err) == (64, True), ended.err
     assert {each: each.read_text() for each in tmp_path.iterdir()} == before
+
+
+def copied(splitbrain, folder, system):
+    """Copy a reference system; return the arguments of the two commands that `init` printed."""
+    ended = init(splitbrain, folder, "mine", "--copy", system)
+    assert ended.code == 0, ended.err
+    return [shlex.split(line)[1:] for line in ended.out.splitlines()[-2:]]
+
+
+def test_a_copy_of_a_reference_system_runs_its_own_code(splitbrain, tmp_path):
+    run, _ = copied(splitbrain, tmp_path, "kv")
+    options = ["--time-limit", 4, "--rate", 40, "--seed", 1, "--faults", "kill"]
+    ended = splitbrain(*run, *options, cwd=tmp_path)
+    assert (ended.code, ended.run.parent.name) == (0, "mine")
+    with (tmp_path / "mine/node.py").open("a") as file:
+        file.write("\nKvNode.surviving = lambda self, started: []\n")
+    assert splitbrain(*run, *options, cwd=tmp_path).kinds >= {"LIN"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("system", registry.names("systems"))
+def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
+    _, explore = copied(splitbrain, tmp_path, system)
+    options = ["--seeds", 3, "--seed", 0, "--jobs", 1]
+    copy, original = (splitbrain(*each, *options, cwd=tmp_path) for each in (explore, ["explore", system]))
+    assert (copy.code, copy.verdict["reason"]) == (
+        original.code,
+        original.verdict["reason"].replace(system, "mine"),
+    )
+    assert copy.verdict["steps"] == original.verdict["steps"] > 0
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        (["--copy", "rat"], "did you mean 'raft'"),
+        (["--copy", "etcd"], "no reference system 'etcd'"),
+        (["my-raft", "--copy", "raft"], "is a Python package"),
+        (["myraft"], "add --copy raft"),
+    ],
+)
+def test_a_copy_that_can_not_work_is_refused(splitbrain, tmp_path, arguments, said):
+    ended = init(splitbrain, tmp_path, *arguments)
+    assert (ended.code, said in ended.err, list(tmp_path.iterdir())) == (64, True, []), ended.err

@@ -264,3 +264,26 @@ def test_a_message_without_a_number_from_a_client_is_left_alone(shop):
         if isinstance(effect, Reply)
     ]
     assert shop.node.orders == []
+
+
+def test_what_a_node_does_in_setup_takes_effect_at_its_start():
+    class Eager(Node):
+        def setup(self):
+            self.timer("tick", delay=1)
+            self.send(self.peers, "hello")
+
+        def when_tick(self):
+            self.note("ticked")
+
+    node = OneNode(system_of(Eager)).wait(1)
+    assert node.sent == [("n2", {"type": "hello"}), ("n3", {"type": "hello"})]
+    assert node.notes == [("ticked", {})]
+
+
+def test_a_record_in_setup_is_refused_and_the_error_names_started():
+    class Hasty(Node):
+        def setup(self):
+            self.new_id()
+
+    with pytest.raises(ContractError, match=r"in `setup`.*do that in `started`"):
+        OneNode(system_of(Hasty))
