@@ -6,6 +6,7 @@
         simulate(MyNode, seeds=200)
 
 `replay` repeats a file that was kept, `deploy` runs a real cluster, `assert_consistent` checks a history.
+`cases` is a strategy for Hypothesis, and `simulate_case` runs what it draws.
 With pytest there are fixtures too: `simulator`, whose seeds are set on the command line, and `deployer`.
 docs/pytest.md is the guide. Each name is imported on first use, since pytest loads this package whenever
 it starts.
@@ -30,8 +31,10 @@ if TYPE_CHECKING:
     from .replaying import replay
     from .simulating import Simulation, simulate
     from .simulator import Simulator
+    from .strategies import Case, cases, simulate_case
 
 _HOMES = {
+    "Case": "splitbrain.testing.strategies",
     "Deployment": "splitbrain.testing.deploying",
     "Inconclusive": "splitbrain.testing.failures",
     "NotConsistent": "splitbrain.testing.failures",
@@ -43,12 +46,15 @@ _HOMES = {
     "ViolationFound": "splitbrain.testing.failures",
     "assert_consistent": "splitbrain.testing.histories",
     "assert_linearizable": "splitbrain.testing.histories",
+    "cases": "splitbrain.testing.strategies",
     "deploy": "splitbrain.testing.deploying",
     "replay": "splitbrain.testing.replaying",
     "simulate": "splitbrain.testing.simulating",
+    "simulate_case": "splitbrain.testing.strategies",
 }
 
 __all__ = [
+    "Case",
     "Deployment",
     "Inconclusive",
     "NotConsistent",
@@ -60,9 +66,11 @@ __all__ = [
     "ViolationFound",
     "assert_consistent",
     "assert_linearizable",
+    "cases",
     "deploy",
     "replay",
     "simulate",
+    "simulate_case",
 ]
 
 

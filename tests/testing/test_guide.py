@@ -30,7 +30,7 @@ def unindented(code):
 
 
 def test_the_table_has_every_argument_with_its_default():
-    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", GUIDE, re.MULTILINE)
+    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", GUIDE.partition("## With Hypothesis")[0], re.MULTILINE)
     told = {name: default for names, default in rows for name in re.findall(r"`(\w+)`", names)}
     parameters = dict(inspect.signature(simulate).parameters)
     del parameters["tested"]

@@ -1,0 +1,253 @@
+"""A Hypothesis strategy of simulated cases: `@given` draws and shrinks a test's inputs with its faults.
+
+    @given(cases(Mine, settings=st.fixed_dictionaries({"batch": st.integers(1, 8)})))
+    @settings(deadline=None)
+    def test_mine(case):
+        simulate_case(case)
+
+Hypothesis draws one seed, and the generator of `explore` turns that into faults and network conditions, which
+it aims far better than independent draws would. Hypothesis then draws, for each fault, whether it stays. So
+its shrinker can remove faults one by one, and its database remembers the seed with the user's own values.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from hypothesis import currently_in_test_context, reject
+from hypothesis import strategies as st
+from hypothesis.control import current_build_context
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.sim.environment import EVEN
+from ..backends.sim.overrides import CrashPoint
+from ..errors import UsageError
+from ..plugins import registry
+from ..search.generate.cases import draw as draw_case
+from ..search.generate.cases import survey
+from ..search.generate.space import Limits
+from ..simulation.check_case import assess
+from ..simulation.edits import incidents, with_incidents
+from ..simulation.simulate import simulate
+from ..spec.members import as_typed, read_members, read_settings
+from ..spec.run_spec import Operation, RunSpec
+from ..support.hash_seed import VARIABLE, is_pinned
+from .failures import Inconclusive, ViolationFound
+from .simulating import Simulation, found, named, subject_of
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.systems.contract import BaseNode, Client
+    from splitbrain.systems.system import System
+
+    from ..faults.base import Fault
+    from ..faults.plan import PlannedFault
+    from ..search.generate.space import Space
+    from ..workloads.base import Workload
+
+T = TypeVar("T")
+
+MAX_OPERATIONS = 100
+MILLISECOND = SECOND // 1000
+SEEDS = st.integers(0, 2**16 - 1)
+STAYS = st.sampled_from([False, *[True] * 31])
+"""Whether a part of a case stays. It nearly always does, and shrinks to False."""
+ANOTHER = st.sampled_from([False, *[True] * 63])
+"""Whether another operation follows. `st.lists` draws about five, which seldom meet a fault."""
+
+
+@dataclasses.dataclass(frozen=True, repr=False)
+class Case:
+    """A simulated run, for `simulate_case`. Hypothesis prints its nodes, settings, operations and faults."""
+
+    spec: RunSpec
+    _space: Space
+    _lent: Mapping[tuple[str, str], type]
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The names of the nodes."""
+        return self.spec.names
+
+    @property
+    def settings(self) -> Mapping[str, Any]:
+        """The settings that differ from the system's own."""
+        return self.spec.settings
+
+    @property
+    def operations(self) -> list[dict[str, Any]] | None:
+        """The test's own operations, in order, with `at` in seconds. None if the workload makes them."""
+        if self.spec.operations is None:
+            return None
+        return [
+            {"at": each.at / SECOND, "client": each.thread, "f": each.f, "key": each.key, "value": each.value}
+            for each in self.spec.operations
+        ]
+
+    @property
+    def faults(self) -> list[str]:
+        """Each fault in a few words."""
+        faults = [_in_words(each) for each in incidents(self.spec)]
+        if self.spec.environment != EVEN or self.spec.overrides:
+            faults.append("uneven network, disks or clocks")
+        return faults
+
+    def __repr__(self) -> str:
+        lines = [f"nodes={list(self.nodes)}", f"settings={dict(self.settings)}"]
+        for name, items in (("faults", self.faults), ("operations", self.operations)):
+            if items is not None:
+                listed = "".join(f"\n        {each!r}," for each in items)
+                lines.append(f"{name}=[{listed}\n    ]" if items else f"{name}=[]")
+        return "Case(\n" + "".join(f"    {line},\n" for line in lines) + ")"
+
+
+def _in_words(fault: PlannedFault | CrashPoint) -> str:
+    if isinstance(fault, CrashPoint):
+        return f"{'power-cut' if fault.power else 'kill'} of {fault.node} after `{fault.label}`"
+    target = fault.target if isinstance(fault.target, str) else ", ".join(fault.target or ())
+    start = f"after `{fault.when.effect}`" if fault.when else f"at {fault.instant:g} s"
+    return f"{fault.fault}{target and ' of '}{target} {start} for {fault.lasts:g} s"
+
+
+def cases(
+    tested: type[System | BaseNode] | str,
+    *,
+    settings: Mapping[str, Any] | st.SearchStrategy[Mapping[str, Any]] | None = None,
+    operations: st.SearchStrategy[Mapping[str, Any]] | None = None,
+    max_operations: int = MAX_OPERATIONS,
+    nodes: int | str | st.SearchStrategy[int | str] | None = None,
+    workload: str | type[Workload] | None = None,
+    faults: Sequence[str | type[Fault]] | None = None,
+    bugs: Sequence[str] = (),
+    client: type[Client] | None = None,
+) -> st.SearchStrategy[Case]:
+    """Return a strategy of simulated runs of a system, with faults.
+
+    Args:
+        tested: a system, a node class or a name, as for `simulate`.
+        settings: the nodes' settings, or a strategy of them.
+        operations: a strategy of one operation, such as `{"f": "write", "key": "x", "value": 1}`. A case
+            has many, each with a client and a time. By default the workload makes the operations.
+        max_operations: the most `operations` in a case.
+        nodes: the size of the cluster, or a strategy of it; by default any up to the system's usual one.
+        workload: the workload whose model judges the answers; by default the system's first.
+        faults: those that may happen; by default all that the system tolerates.
+        bugs: seeded bugs of the system.
+        client: of a bare node class.
+
+    Raises:
+        UsageError: the arguments don't fit together.
+    """
+    subject = subject_of(tested, client)
+    workloads, lent_workloads = named("workloads", [] if workload is None else [workload])
+    allowed, lent_faults = named("faults", list(faults or ()))
+    lent = {**subject.lent, **lent_workloads, **lent_faults}
+    limits = Limits(
+        None if nodes is None or isinstance(nodes, st.SearchStrategy) else str(nodes),
+        workloads[0] if workloads else subject.system.workloads[0],
+        None if faults is None else allowed,
+    )
+    with registry.lending(lent):
+        whole = survey(subject.name, tuple(bugs), limits)
+    if whole.has_python_programs and not is_pinned("0"):
+        raise UsageError(f"Python programs repeat only with one hash seed: run the tests with {VARIABLE}=0.")
+
+    @st.composite
+    def case(draw: st.DrawFn) -> Case:
+        size = str(draw(nodes)) if isinstance(nodes, st.SearchStrategy) else limits.nodes
+        space = _narrowed(whole, size, draw(_strategy(settings)) or {})
+        with registry.lending(lent):
+            spec = _thinned(draw, draw_case(space, draw(SEEDS)), given=space.settings)
+        if operations is not None:
+            script = _script(draw, spec, operations, max_operations, space)
+            spec = replace(spec, operations=script, bursts=UNSET)
+        return Case(spec, space, lent)
+
+    return case()
+
+
+def _strategy(value: T | st.SearchStrategy[T]) -> st.SearchStrategy[T]:
+    return value if isinstance(value, st.SearchStrategy) else st.just(value)
+
+
+def _narrowed(space: Space, nodes: str | None, settings: Mapping[str, Any]) -> Space:
+    """Return the space with a size and settings, which are refused as those of the command line are."""
+    read_members(space.described, nodes or "")
+    read_settings(space.described, [as_typed({name: value}) for name, value in settings.items()], nodes or "")
+    limits = dataclasses.replace(space.limits, nodes=nodes)
+    return dataclasses.replace(space, limits=limits).with_settings(settings)
+
+
+def _thinned(draw: st.DrawFn, spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
+    """Let Hypothesis choose which of a seed's faults, conditions and varied settings stay."""
+    if not draw(STAYS):
+        spec = replace(spec, environment=EVEN, overrides=())
+    settings = {name: value for name, value in spec.settings.items() if name in given or draw(STAYS)}
+    return with_incidents(replace(spec, settings=settings), [each for each in incidents(spec) if draw(STAYS)])
+
+
+def _script(
+    draw: st.DrawFn, spec: RunSpec, operations: st.SearchStrategy[Mapping[str, Any]], most: int, space: Space
+) -> tuple[Operation, ...]:
+    functions = space.workloads[spec.workload].functions
+    times, threads = st.integers(0, int(spec.plan.duration * 1000)), st.integers(0, spec.concurrency - 1)
+    # One draw for each operation, so that the shrinker can delete it as a whole.
+    slot = ANOTHER.flatmap(lambda more: st.tuples(operations, times, threads) if more else st.none())
+    script: list[Operation] = []
+    while len(script) < most and (drawn := draw(slot)):
+        operation, time, thread = drawn
+        is_shaped = isinstance(operation, Mapping) and operation.keys() <= {"f", "key", "value"}
+        if not is_shaped or operation.get("f") not in functions:
+            raise UsageError(
+                f"`operations` drew {operation!r}, but has to draw one dict with `key`, `value`, and an `f` "
+                f"of the workload {spec.workload}: {', '.join(functions)}."
+            )
+        at = time * MILLISECOND
+        script.append(Operation(at, thread, operation["f"], operation.get("key"), operation.get("value")))
+    return tuple(sorted(script, key=lambda each: each.at))
+
+
+def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulation:
+    """Run a case, check it as `simulate` does, and return its statistics.
+
+    A case that proves nothing, because no operation succeeded or a check was not decided, is rejected:
+    Hypothesis doesn't count it, and fails the test if it finds too few others.
+
+    Args:
+        case: drawn from `cases`.
+        directory: where a failure is stored; by default a new temporary directory.
+
+    Raises:
+        ViolationFound: a property was violated.
+        Inconclusive: the case proves nothing, and no `@given` can draw another.
+    """
+    __tracebackhide__ = True
+    with registry.lending(case._lent):  # noqa: SLF001  this module's own
+        resolved = case._space.resolve(case.spec)  # noqa: SLF001  as above
+        outcome = simulate(case.spec, resolved)
+        assessment = assess(resolved, outcome)
+        if assessment.kinds:
+            raise _failure(case.spec, assessment.kinds, directory)
+    outcomes = {kind: sum(line["type"] == kind for line in outcome.lines) for kind in ("ok", "fail", "info")}
+    if assessment.valid is not True or not outcomes["ok"]:
+        if currently_in_test_context():
+            reject()
+        undecided = [check.reason for check in assessment.checks if check.valid is not True]
+        raise Inconclusive(next(iter(undecided), "No operation succeeded."))
+    return Simulation(1, outcome.ended / SECOND, outcome.steps, outcomes)
+
+
+def _failure(spec: RunSpec, kinds: tuple[str, ...], directory: Path | str | None) -> ViolationFound:
+    """Return the failure of a case. Only the example that Hypothesis reports gets a story and files."""
+    if currently_in_test_context() and not current_build_context().is_final:
+        return ViolationFound(", ".join(kinds), kinds=kinds, seed=spec.seed, narrative="", path=Path())
+    folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
+    return found(spec, seed=spec.seed, kind=kinds[-1], directory=folder)
