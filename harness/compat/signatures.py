@@ -112,7 +112,7 @@ def nemesis(module: Any) -> None:
         for name in ("active", "is_done", "records", "settled")
     }
     properties["only_waits_for_triggers"] = (
-        "status.is_idle and status.is_done",
+        "status.is_idle and not status.is_done",
         lambda self: self.status.is_idle and not self.status.is_done,
     )
     properties["entries"] = (
