@@ -2,7 +2,7 @@
 
 Like the interpreter it is sans-IO. It has three methods, and none of them blocks:
 
-    deliver      takes an event of the backend, or an order of the run: `AddFault` or `EndAll`
+    deliver      takes an event of the backend or the clients, or an order of the run: `AddFault` or `EndAll`
     advance      does what is due at a time
     next_wake    says when that is
 
@@ -26,7 +26,7 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import UNSET
 
@@ -35,12 +35,14 @@ from splitbrain.systems.contract import SECOND
 from ..backends.base import Action, Arm, Backend, Disarm, Kill, PowerCut, Release
 from ..backends.events import ActionDone, BackendEvent, NodeExited, NodeNoted, NodeUp, Triggered
 from .actions import Ask, Performer
+from .chase import Chase, Surroundings
 from .crash_points import Series
 from .evidence import Evidence, Observation, Stage, action_to_json, actions_succeeded
 from .executor import Executor
 from .node_state import Nodes
 from .observation import Sight, Watch, sight_over
 from .occurrence import ACTIVE, IDLE, Occurrence, Phase
+from .plan import MOVED, SERVED
 from .status import PlanStatus
 from .targets import Cluster, ClusterView, UnresolvedTargetError, read_aim, watched
 
@@ -67,6 +69,12 @@ class AddFault:
     """The order to plan another fault, which begins in the future. Paced plans and trials give it."""
 
     entry: PlannedFault
+
+
+class Served(NamedTuple):
+    """The news that a node has answered an operation with success. A chase waits for it (`chase.py`)."""
+
+    node: str
 
 
 @dataclass(frozen=True)
@@ -111,13 +119,18 @@ class Nemesis:
         self._closing = False
         self._faults, self._served, self._probes = faults, served, probes
         self.status = PlanStatus()
+        self._chases: list[Chase] = []
+        self._companions: list[PlannedFault] = []
         for entry in plan.faults:
             self._plan_entry(entry)
         self._wake = NEVER
         self._refresh()
 
-    def deliver(self, event: BackendEvent | AddFault | EndAll, now: int) -> None:
-        """Handle an event of the backend, or an order. Client events are ignored."""
+    def deliver(self, event: BackendEvent | Served | AddFault | EndAll, now: int) -> None:
+        """Handle an event of the backend, or an order. The backend's events for clients are ignored."""
+        if isinstance(event, Served):
+            self._count_served(event.node, now)
+            return
         if isinstance(event, NodeNoted):
             self._nodes.noted(event)
             return
@@ -141,8 +154,7 @@ class Nemesis:
             return
         self._performer.advance(now)
         self._executor.advance(now)
-        for series in self.status.series:
-            self._continue(series, now)
+        self._plan_strikes(now)
         for each in self.status.occurrences.values():
             if each.phase is OVER:
                 continue
@@ -168,6 +180,7 @@ class Nemesis:
         wakes = [each.next_wake() for each in unfinished]
         wakes += [self._performer.next_wake(), self._executor.next_wake()]
         wakes += [series.next_wake() for series in self.status.series]
+        wakes += [chase.next_wake() for chase in self._chases]
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
         status = self.status
         status.is_acting = not self._performer.idle
@@ -179,6 +192,13 @@ class Nemesis:
     def _plan_entry(self, entry: PlannedFault) -> None:
         if entry.when is None or entry.when.until is UNSET:
             self._add(entry)
+        elif entry.when.effect == SERVED:
+            around = Surroundings(
+                self._cluster, self._faults, self._companions, self._leaders, self._add_strike
+            )
+            self._chases.append(Chase(entry, around, self._plan.seed))
+        elif entry.when.effect == MOVED:
+            self._companions.append(entry)
         else:
             self.status.series.append(Series(entry, self._cluster, self._plan.seed))
 
@@ -188,15 +208,31 @@ class Nemesis:
         self.status.occurrences[entry.id] = occurrence
         return occurrence
 
+    def _add_strike(self, entry: PlannedFault, series: str) -> Occurrence:
+        occurrence = self._add(entry, series)
+        self.status.strikes.append(occurrence)
+        self._sort()
+        return occurrence
+
     def _plan_later(self, entry: PlannedFault) -> None:
-        """Plan a fault while the run goes on. The occurrences stay in the order of their times."""
+        """Plan a fault while the run goes on."""
         self._plan_entry(entry)
+        self._sort()
+
+    def _sort(self) -> None:
+        """Keep the occurrences in the order of their times."""
         by_time = sorted(self.status.occurrences.items(), key=lambda each: each[1].entry.instant)
         self.status.occurrences = dict(by_time)
+
+    def _leaders(self) -> tuple[str, ...]:
+        """Return the leaders of the system's first kind."""
+        return next(iter(self._nodes.leading().values()), ())
 
     def _end_all(self, now: int) -> None:
         self._executor.close(now)
         self._closing = True
+        for chase in self._chases:
+            chase.close()
         for series in self.status.series:
             series.close()
             self._continue(series, now)
@@ -208,6 +244,17 @@ class Nemesis:
                 self._abandon(each, f"Its trigger ({each.entry.when.effect}) never fired.", now)
             elif each.phase is Phase.ON:
                 self._end(each, now)
+
+    def _count_served(self, node: str, now: int) -> None:
+        for chase in self._chases:
+            if chase.served(node, now):
+                self._wake = now
+
+    def _plan_strikes(self, now: int) -> None:
+        for series in self.status.series:
+            self._continue(series, now)
+        for chase in self._chases:
+            chase.advance(now)
 
     def _continue(self, series: Series, now: int) -> None:
         """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""

@@ -13,7 +13,8 @@ write`, `persist commit`. The node stops right after the effect, so a power cut 
 wide. `target` is one of the forms in `targets.py`, or null to let the fault choose.
 
 A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
-Faults at its messages stand in `trials` (`trials.py`).
+A fault that waits for `served` follows the serving node (`chase.py`). Faults at messages stand in `trials`
+(`trials.py`).
 
 The same plan runs on every backend. Real backends replay the plan, not the schedule.
 """
@@ -31,7 +32,7 @@ from ..agent.disk.crash_points import ANY_POINT, CALLS, is_disk_effect
 from ..compat.plans import current_plan
 from ..errors import UsageError
 from ..limits import DURATION, FAULTS, TRIALS
-from ..support.typed_json import Count, Seconds, check_values, from_json, load_json
+from ..support.typed_json import Count, Seconds, Share, check_values, from_json, load_json
 from .targets import Cluster, check_target, links_between, read_aim
 from .trials import KILL, Trial
 
@@ -42,13 +43,16 @@ if TYPE_CHECKING:
 
 Target: TypeAlias = str | tuple[str, ...] | None
 
+SERVED, MOVED = "served", "moved"
+"""What a chase waits for, and what its companions do (`chase.py`)."""
+
 
 class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     """The effect that a triggered fault waits for: its name, and what its fields must hold.
 
     `node` is "any", a member, a role, a group or a kind of leader; `skip` matching effects (counted on each
-    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk is armed
-    again after each strike until that second of the run.
+    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk or of a
+    chase strikes again and again until that second of the run.
     """
 
     effect: str
@@ -62,6 +66,28 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     def on_disk(self) -> bool:
         """Whether it waits for a call on the faulty disk."""
         return is_disk_effect(self.effect)
+
+    @property
+    def is_of_chase(self) -> bool:
+        """Whether its fault is a chase, or the companion of one."""
+        return self.effect in (SERVED, MOVED)
+
+
+class ChaseConditions(Struct, forbid_unknown_fields=True):
+    """What `where` may hold in the trigger `served`. Each is a share of the moves."""
+
+    majority: Share = 0.0
+    """The serving node keeps a majority, so that others fall behind."""
+    heal: Share = 0.0
+    """The network is whole for a moment before the next move."""
+    early: Share = 0.0
+    """Held messages arrive as soon as the cut is made, and not after the other side has served."""
+
+
+class CompanionConditions(Struct, forbid_unknown_fields=True):
+    """What `where` may hold in the trigger `moved`: the share of the moves at which it strikes."""
+
+    share: Share = 1.0
 
 
 class _DiskConditions(Struct, forbid_unknown_fields=True):
@@ -190,8 +216,28 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
         if not (hasattr(fault, "policy") and links_between(entry.target, cluster)):
             check_target(entry, cluster)
         fault.with_parameters(entry).check(entry, cluster)
-        if entry.when is not None:
+        if entry.when is not None and entry.when.is_of_chase:
+            _check_chase(entry, entry.when, fault)
+        elif entry.when is not None:
             _check_trigger(entry.id, entry.when, cluster)
+
+
+def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
+    if when.until is UNSET or when.until <= when.after:
+        raise UsageError(
+            f"{entry.id}: the trigger `{when.effect}` needs an `until` that is later than `after`."
+        )
+    sides = entry.parameters.keys() & {"shape", "groups", "links"}
+    if entry.target is not None or when.node != "any" or when.skip or sides:
+        raise UsageError(
+            f"{entry.id}: a chase chooses its nodes by itself; leave out `target`, `node`, `skip`, and the "
+            "sides of a partition."
+        )
+    if when.effect == MOVED and fault.name == "partition" and not entry.parameters.get("hold"):
+        raise UsageError(f'{entry.id}: a partition that waits for `{MOVED}` needs "hold": true.')
+    from_json(
+        ChaseConditions if when.effect == SERVED else CompanionConditions, when.where, f"{entry.id}: `where`"
+    )
 
 
 def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
@@ -200,7 +246,9 @@ def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
         raise UsageError(f"{name}: the trigger's `node` must be one of {known}, not {when.node!r}.")
     verb, _, kind = when.effect.partition(" ")
     if when.until is not UNSET and (not when.on_disk or when.until <= when.after):
-        raise UsageError(f"{name}: `until` needs a trigger on the disk, and must be later than `after`.")
+        raise UsageError(
+            f"{name}: `until` needs a trigger on the disk or `{SERVED}`, and must be later than `after`."
+        )
     if when.on_disk:
         from_json(_DiskConditions, when.where, f"{name}: `where`")
         if kind.startswith("/"):

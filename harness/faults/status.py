@@ -19,6 +19,8 @@ class PlanStatus:
     occurrences: dict[str, Occurrence] = field(default_factory=dict)
     """By id, each planned fault and each strike of a series."""
     series: list[Series] = field(default_factory=list)
+    strikes: list[Occurrence] = field(default_factory=list)
+    """Those of the occurrences that chases have planned."""
     is_acting: bool = False
     """Whether an action on the cluster has yet to be answered."""
     settled: bool = True

@@ -10,6 +10,7 @@ of a verdict's JSON. Times are seconds since the run began.
     strike        the last kill or power cut before the first violation, if any (`strikes.last_strike`)
     trial         the only trial with a fault, if the plan has trials (`trials/verdict.py`)
     notes         those in the evidence: `node`, `line`, `time`
+    mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
 
     from ..backends.sim.overrides import CrashPoint
     from ..faults.occurrence import FaultRecord
+    from ..spec.mishaps import Mishaps
 
 
 def context_of(
@@ -45,6 +47,7 @@ def context_of(
     faults: Sequence[FaultRecord] = (),
     crashes: Iterable[tuple[CrashPoint, int]] = (),
     lines: Sequence[Mapping[str, Any]] | None = None,
+    mishaps: Mishaps | None = None,
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
     evidence = [each.evidence for each in violations]
@@ -57,6 +60,7 @@ def context_of(
     every = [_fault(each, began[each.id]) for each in faults if each.id in began]
     every += [_crash(*each) for each in crashes]
     return {
+        **({"mishaps": mishaps.to_json()} if mishaps and violations else {}),
         "faults": sorted(every, key=lambda each: each["began"]),
         "operations": list(_operations(history, drawn, cited, lines)),
         "notes": [

@@ -131,7 +131,14 @@ def judge(
     points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
     strike = last_strike(outcome.faults, violations, history) if outcome.ending else None
-    context = context_of(violations, history, notes=notes, faults=outcome.faults, crashes=outcome.crashes)
+    context = context_of(
+        violations,
+        history,
+        notes=notes,
+        faults=outcome.faults,
+        crashes=outcome.crashes,
+        mishaps=outcome.mishaps,
+    )
     return conclude(
         results,
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],

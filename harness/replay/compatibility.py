@@ -66,7 +66,7 @@ def addressed(case: RunSpec) -> Iterator[Addressed]:
     for point in case.crash_points:
         yield Addressed(point.label, f"the crash point on {point.node}")
     for fault in case.plan.faults:
-        if fault.when is not None:
+        if fault.when is not None and not fault.when.is_of_chase:
             yield Addressed(fault.when.effect, f"the trigger of {fault.id}")
 
 

@@ -41,7 +41,7 @@ from .scenario import ScenarioEvent
 FORMAT = "splitbrain-replay"
 MAX_LINE_CHARS = 110
 """Characters that a line may have before a list or object is broken into several."""
-LISTED = ("operations", "faults", "crash_points", "deviations", "scenario")
+LISTED = ("operations", "faults", "crash_points", "deviations", "scenario", "messages", "timers")
 """Lists with each entry on a line of its own, however short."""
 
 

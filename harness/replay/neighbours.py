@@ -60,7 +60,7 @@ class Neighbourhood:
     """The cases around one."""
 
     def __init__(self, case: RunSpec) -> None:
-        self._case = case
+        self._case = case.with_all_steps()
         faults = case.plan.faults
         instants = {0, _nanoseconds(case.plan.duration), *(each.at for each in case.operations or ())}
         instants.update(_nanoseconds(each.instant) for each in faults)

@@ -144,6 +144,10 @@ def retest(
         return Regression("reproduced", first)
     if first.same:
         return Regression("gone" if _holds(replayed, first.assessment) else "not reached", first)
+    if replayed.case.steps:  # changed code needs other steps
+        first = repeat(structs.replace(replayed, case=replayed.case.with_all_steps()), bugs=bugs)
+        if first.assessment.kinds:
+            return Regression("reproduced", first)
     search = _Search(replayed, first)
     while search.runs < MAX_RUNS and not search.has_enough:
         on_its_way = not search.is_gone and 8 * search.reached > search.runs

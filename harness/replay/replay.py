@@ -14,7 +14,7 @@ from ..faults.base import not_promised
 from ..faults.plan import validate_plan
 from ..judging.context import context_of
 from ..simulation.check_case import Assessment, assess
-from ..simulation.edits import with_faults
+from ..simulation.edits import with_faults, without_chases
 from ..simulation.programs import with_hash_seed
 from ..simulation.simulate import Outcome, simulate
 from ..spec.resolve import Resolved, resolve
@@ -103,17 +103,21 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, Outcome]:
     case = with_hash_seed(case, resolved.system)
     check_case(case, resolved)
     outcome = simulate(case, resolved, trace=True)
+    if outcome.strikes:  # a search near the run has to vary them, and changed code must meet the same ones
+        case = without_chases(case, outcome)
+        outcome = simulate(case, resolved, trace=True)
     assessment = assess(resolved, outcome)
     assert outcome.trace is not None
     summary = next((each.summary for each in assessment.violations), NOTHING)
     failed = tuple(each.checker for each in assessment.checks if each.valid is False)
+    whole = case.with_all_steps()  # a search near the run varies this one
     bugs = f" with {' and '.join(case.bugs)}" if case.bugs else ""
     replayed = Replay(
         title=title or f"{case.system.rpartition('/')[2]}{bugs}: {summary}",
         case=case,
         expect=Expectation(assessment.kinds, summary, outcome.trace.digest(), failed),
         effects=effects_of(outcome),
-        scenario=scenario_of(case, outcome),
+        scenario=scenario_of(whole, simulate(whole, resolved, trace=True) if case.steps else outcome),
     )
     return replayed, outcome
 
@@ -184,5 +188,6 @@ def verdict_of(repetition: Repetition) -> Verdict:
             faults=outcome.records,
             crashes=outcome.struck.items(),
             lines=outcome.lines,
+            mishaps=outcome.mishaps,
         ),
     )

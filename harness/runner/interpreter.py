@@ -12,6 +12,8 @@ real and simulated clusters. These rules make the recorded history sound:
 3. An unclear outcome is info, never fail: a client that raises, an invalid outcome, or an operation that is
    still open at its deadline after its client had the chance to end it.
 4. A session receives events only while its operation is open, and its timers end with the operation.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations
@@ -114,6 +116,8 @@ class Interpreter:
         """Replies and broken connections that arrived when no operation was waiting for them."""
         self.counts: dict[str, dict[str, int]] = {}
         """Outcomes by function: {"read": {"ok": 3, "fail": 0, "info": 1}}."""
+        self.on_served: Callable[[str, int], object] | None = None
+        """Is told of each operation that succeeds: the node that answered it, and the time."""
         self._generator: Generator = lift(generator)
         self._sessions = ClientThreads(concurrency, nodes, client)
         self._append = journal.append
@@ -373,6 +377,8 @@ class Interpreter:
             self._record({**_line(invocation, outcome, value, now), "error": error})
         counts = self.counts.setdefault(invocation.f, {"ok": 0, "fail": 0, "info": 0})
         counts[outcome] += 1
+        if self.on_served is not None and outcome == "ok" and session.node is not None:
+            self.on_served(session.node, now)
         session.invocation = session.node = None
         session.deadline = NEVER
         session.timers.clear()

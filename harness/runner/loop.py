@@ -7,6 +7,8 @@
     final      the workload's final operations, such as last reads
 
 The loop waits only through the backend's `now` and `poll`, so it drives real and simulated clusters alike.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from ..backends.events import (
     HostLost,
     NodeExited,
 )
-from ..faults.nemesis import EndAll, Nemesis
+from ..faults.nemesis import EndAll, Nemesis, Served
 from ..generators import Liftable, stagger
 from .interpreter import Action, Interpreter, Recorder, Retire, SendRequest
 
@@ -106,7 +108,7 @@ def nemesis_for(
     spec: RunSpec, resolved: Resolved, backend: Backend, interpreter: Interpreter, journal: Any, **more: Any
 ) -> Nemesis:
     """Return the nemesis of a run. `more` are further arguments of `Nemesis`."""
-    return Nemesis(
+    nemesis = Nemesis(
         spec.plan,
         resolved.faults,
         backend,
@@ -117,6 +119,8 @@ def nemesis_for(
         clock_bound=resolved.system.clock_bound,
         **more,
     )
+    interpreter.on_served = lambda node, now: nemesis.deliver(Served(node), now)
+    return nemesis
 
 
 def drive(

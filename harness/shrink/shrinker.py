@@ -9,7 +9,7 @@ the evidence. Three things make that work well on schedules:
 - If the conditions matter, they stay random until the run is short. Only then do they become explicit
   overrides, of which a handful matter.
 
-Passes that make all later runs shorter come first.
+Passes that make all later runs shorter come first. Single steps come last (`single_steps.py`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from ..simulation.check_case import assess
 from ..simulation.edits import incidents, spelled_out
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
-from . import isolate, remove, schedule, simplify
+from . import isolate, remove, schedule, simplify, single_steps
 from .delta_debugging import Steps, thinning
 from .remove import Facts
 from .schedule import is_even
@@ -140,7 +140,7 @@ def shrink(
         UsageError: the case can't be run, or shows no violation (of that kind).
         HarnessError: a node raised before it was first ready.
     """
-    began = clock()
+    began, case = clock(), case.with_all_steps()
     resolved, origin = resolve(case), case
     if isolate.applies(case, resolved.system):
         origin = isolate.with_any_partition(case)
@@ -196,6 +196,7 @@ class _Search:
 
     def __post_init__(self) -> None:
         self._been = {repr(self.best)}
+        self._is_tracing = False
 
     def size(self) -> Size:
         """Return the size of the best case as it ran, with the operations that its workload generated."""
@@ -213,6 +214,10 @@ class _Search:
         for each in SCHEDULE:
             self._go_through(each)
         self._until_nothing_changes((*PASSES, *TIDYING))
+        if single_steps.applies(self._resolved, self._facts.kind):
+            self._is_tracing = True
+            self._accept(self.best)
+            self._until_nothing_changes((Pass("single steps", single_steps.single_steps),))
 
     def _until_nothing_changes(self, passes: tuple[Pass, ...]) -> None:
         before = None
@@ -244,7 +249,7 @@ class _Search:
     def _accept(self, case: RunSpec) -> None:
         """Make a case the best one, and run it again to update the facts."""
         self.best = case
-        outcome = simulate(case, self._resolved, record=True)
+        outcome = simulate(case, self._resolved, record=True, trace=self._is_tracing, keep="entries")
         self._facts = replace(self._facts, outcome=outcome, assessment=assess(self._resolved, outcome))
 
     def _say(self, name: str) -> None:

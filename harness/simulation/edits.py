@@ -21,8 +21,15 @@ if TYPE_CHECKING:
 
 def spelled_out(case: RunSpec, outcome: Outcome) -> RunSpec:
     """Return the case with the explicit operations of a run, in place of its workload generator."""
+    case = without_chases(case, outcome)
     invocations = [line for line in outcome.lines if line["type"] == "invoke"]
     return replace(case, bursts=UNSET, operations=operations_of(invocations, case.concurrency))
+
+
+def without_chases(case: RunSpec, outcome: Outcome) -> RunSpec:
+    """Return the case with the timed strikes of a run in place of its chases."""
+    others = [each for each in case.plan.faults if each.when is None or not each.when.is_of_chase]
+    return case if len(others) == len(case.plan.faults) else with_faults(case, [*others, *outcome.strikes])
 
 
 def operations_of(invocations: Iterable[Mapping[str, Any]], threads: int) -> tuple[Operation, ...]:

@@ -13,7 +13,8 @@ from splitbrain.systems.external import External
 
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.cluster import SimulatedCluster
-from ..backends.sim.trace import Keep, Trace, waits
+from ..backends.sim.trace import Keep, Trace
+from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
 from ..generators.base import lift
@@ -22,6 +23,7 @@ from ..servers.checks import check_simulable
 from ..spec.reach import Reach
 from ..spec.run_spec import Operation, RunSpec, is_quick, settled_at
 from .bursts import Bursty
+from .mishaps import mishaps_of
 from .programs import refusals_as_usage_errors, simulated_classes
 
 if TYPE_CHECKING:
@@ -34,7 +36,9 @@ if TYPE_CHECKING:
     from ..backends.sim.overrides import CrashPoint, Override
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import FaultRecord
+    from ..faults.plan import PlannedFault
     from ..runner.interpreter import Interpreter
+    from ..spec.mishaps import Mishaps
     from ..spec.resolve import Resolved
 
 
@@ -69,6 +73,13 @@ class Outcome:
     """If not `quick`, the time from which they were, if ever."""
     logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each Python program printed and logged."""
+    strikes: Sequence[PlannedFault] = ()
+    """What the plan's chases did, as timed faults."""
+
+    @property
+    def mishaps(self) -> Mishaps | None:
+        """What the network did by itself. Only a whole trace tells."""
+        return mishaps_of(self.trace.entries) if self.trace and self.trace.is_whole else None
 
 
 class Lines:
@@ -119,6 +130,7 @@ def simulate(
         seed=case.seed,
         environment=case.environment,
         overrides=case.overrides,
+        steps=case.steps or None,
         crash_points=case.crash_points,
         watch=resolved.leader_notes,
         trace=Trace(keep) if trace else None,
@@ -160,6 +172,7 @@ def simulate(
             served=seen_served,
             fail_fast=enough is not None,
         )
+    entries, hosts = world.trace.entries if world.trace else [], world.processes.hosts
     logs = world.processes.logs
     return Outcome(
         system=system,
@@ -168,6 +181,7 @@ def simulate(
         faults=faults,
         notes=world.notes,
         records=nemesis.status.records,
+        strikes=[each.entry for each in nemesis.status.strikes],
         exits=course.exits,
         remarks=[
             *course.remarks,
@@ -187,7 +201,7 @@ def simulate(
         struck=world.processes.struck,
         quick=is_quick(case),
         settled=settled_at(case),
-        waits=() if world.trace is None else waits(world.trace.entries, world.notes, resolved.leader_notes),
+        waits=waits(entries, hosts, resolved.leader_notes) if entries else (),
     )
 
 

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.promise import NodeNote
 
-    from ..backends.sim.trace import Trace
+    from ..backends.sim.trace import Keep, Trace
     from ..runner.loop import Watcher
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
@@ -71,11 +71,13 @@ def execute_simulated(
         outcomes: list[Outcome] = []
 
         found: list[str] = []
+        # Only a whole trace tells of lost and late messages, which the usual network doesn't have.
+        keep: Keep = "lines" if case.environment == USUAL and not case.overrides else "all and lines"
 
         def here() -> Trace | None:
             enough = _violation_detected(prepared, found) if fail_fast else None
             outcome = simulate(
-                case, resolved, trace=True, keep="lines", interrupted=interrupted, watch=watch, enough=enough
+                case, resolved, trace=True, keep=keep, interrupted=interrupted, watch=watch, enough=enough
             )
             outcomes.append(outcome)
             return None if outcome.cut_short else outcome.trace
@@ -171,6 +173,7 @@ def _keep(
             for each in outcome.reach
         ),
         waits=tuple(outcome.waits),
+        mishaps=outcome.mishaps,
         trace=None if outcome.trace is None else outcome.trace.digest(),
         divergence=None if divergence is None else divergence.sentence(),
     )

@@ -36,6 +36,7 @@ from ..store.recognise import is_sql_witness
 from ..support.typed_json import Count, from_json, load_json, to_json
 from .ending import Ending
 from .find_code import find_code
+from .mishaps import Mishaps
 from .reach import Reach
 from .run_code import SourceFile, changed_code, changed_modules
 from .run_spec import RunSpec
@@ -92,6 +93,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     inspection: tuple[str, ...] = ()
     """What was accepted on a running system, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()
+    mishaps: Mishaps | None = None
+    """What the simulated network did by itself."""
     trace: str | None = None
     divergence: str | None = None
     """How a repetition of a simulated run differed from it."""

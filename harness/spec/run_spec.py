@@ -21,6 +21,7 @@ from .. import limits
 from ..backends.hosts.inventory import NamedHost
 from ..backends.sim.environment import EVEN, Environment
 from ..backends.sim.overrides import CrashPoint, Override
+from ..backends.sim.steps import Steps
 from ..errors import check_limit
 from ..faults.plan import Plan
 from ..servers.skip_idle import skip_idle_seconds
@@ -99,6 +100,12 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     crash_points: tuple[CrashPoint, ...] = ()
     environment: Environment = EVEN
     overrides: tuple[Override, ...] = field(default=(), name="deviations")
+    steps: Steps | UnsetType = UNSET
+    """The only messages that arrive and timers that fire, to shorten the story. Left out of files if unset.
+
+    The case fails with all its steps too. A step is addressed within this exact run, so whatever varies the
+    case begins `with_all_steps`.
+    """
 
     def __post_init__(self) -> None:
         for number, each in enumerate(self.operations or ()):
@@ -153,6 +160,9 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def references(self) -> tuple[str, ...]:
         """The names that may refer to a file, that of the system first."""
         return (self.system, self.workload, *self.promises, *(entry.fault for entry in self.plan.faults))
+    def with_all_steps(self) -> RunSpec:
+        """Return the run without its confinement to some `steps`."""
+        return replace(self, steps=UNSET)
 
     def renamed(self, rename: Callable[[str], str]) -> RunSpec:
         """Return the run with each name that may refer to a file changed."""
@@ -209,7 +219,8 @@ def settled_at(case: RunSpec) -> int | None:
 
 
 def _has_slow_overrides(case: RunSpec) -> bool:
-    return any(each.delay is None or each.delay > MAX_QUICK_LATENCY_NS for each in case.overrides)
+    delays = (each.delay for each in case.overrides)
+    return bool(case.steps) or any(delay is None or delay > MAX_QUICK_LATENCY_NS for delay in delays)
 
 
 def places(members: Sequence[Member]) -> tuple[Place, ...]:

@@ -24,6 +24,7 @@ from .network import Network
 from .processes import SPIN, Processes
 from .programs import ProgramNetwork, ProgramProcesses
 from .service_clients import ServiceClients
+from .steps import StepFilter, Steps
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -52,6 +53,7 @@ class SimulatedCluster:
         trace: where the trace goes, if one is wanted.
         record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
+        steps: the only messages that arrive and timers that fire.
     """
 
     origin = 0
@@ -74,11 +76,13 @@ class SimulatedCluster:
         trace: Trace | None = None,
         record: bool = False,
         census: bool = False,
+        steps: Steps | None = None,
     ) -> None:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
         self.trace = trace
         self.census: dict[tuple[str, str], int] | None = {} if census or crash_points else None
-        self.schedule = Schedule(seed, environment, overrides, peers=self.nodes, record=record)
+        only = None if steps is None else StepFilter(steps, self.nodes)
+        self.schedule = Schedule(seed, environment, overrides, peers=self.nodes, record=record, only=only)
         hosts = {}
         for each in members:
             name, origin = each.name, below(stream(seed, "clock", each.name), 0, LARGEST_ORIGIN)

@@ -4,6 +4,8 @@ A message's fate is drawn at its address (`overrides.Address`). It depends on ot
 order: it arrives no earlier than the previous one, unless it may overtake. An override replaces the whole
 fate. With `record` on, every fate is stored as an override, so that a run under any environment can be
 reproduced under `EVEN`.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from .environment import Environment
+    from .steps import StepFilter
 
 SLOTS: Final = 8
 """Random numbers per message under a key: the first for its latency, the last four for policies."""
@@ -73,7 +76,10 @@ class Schedule:
         *,
         peers: Sequence[str] = (),
         record: bool = False,
+        only: StepFilter | None = None,
     ) -> None:
+        self.only = only
+        """The steps to which the run is confined, if it is."""
         self._peers = frozenset(peers)
         self._boot = environment.boot
         self._settled = False
@@ -134,12 +140,13 @@ class Schedule:
         lane: Lane = self._lanes.get((source, destination, kind)) or self.lane(source, destination, kind)
         ordinal = lane.count
         lane.count = ordinal + 1
-        if lane.overrides is not None and ordinal in lane.overrides:
+        is_left_out = self.only is not None and self.only.loses(now, source, destination, kind)
+        if lane.overrides is not None and ordinal in lane.overrides and not is_left_out:
             return self._apply_override(lane.overrides[ordinal], now)
         is_lost = is_in_tail = may_overtake = is_duplicated = False
         if self._has_defects:
             is_lost, is_in_tail, may_overtake, is_duplicated = self._roll(lane, ordinal)
-        if is_lost:
+        if is_lost or is_left_out:
             return self._apply_override(Override(Address(source, destination, kind, ordinal), None), now)
 
         arrival = now + self._latency

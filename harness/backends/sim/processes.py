@@ -4,6 +4,8 @@ The rules are those of the process runtime (`systems/runtime/driver.py`), except
 time instead of blocking. Effects that wait for the disk are ordered by the same code (`systems/outbox.py`).
 One sync runs at a time and covers the writes made before it began. A resumed node handles its queued input
 before its timers.
+
+This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
 
 from __future__ import annotations
@@ -369,6 +371,12 @@ class Processes:
     def _fire(self, host: Host, name: str, due: int) -> None:
         if host.timers.get(name) == due and host.running:
             del host.timers[name]
+            only = self._schedule.only
+            firing = self._queue.time if only is None else only.firing(self._queue.time, host.name, name)
+            if firing != self._queue.time:
+                if firing is not None:
+                    self._set_timer(host, name, firing)
+                return
             if self._queue.trace is not None:
                 self._queue.tell("timer", host.name, fields=name)
             self._step(host, _new(TimerFired, (name,)))

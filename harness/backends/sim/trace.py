@@ -19,14 +19,11 @@ repeats the failing runs.
     request    client, destination, message, body         a client sends; answer: it receives
 
 Message numbers are unique in a run.
-
-For a stuck run, `waits` reports what each node and client is waiting for.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import Counter, defaultdict
 from hashlib import blake2b
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
@@ -35,9 +32,7 @@ from splitbrain.systems.contract import SECOND, Reply, Send
 from splitbrain.systems.outbox import label
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-
-    from splitbrain.systems.promise import NodeNote
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
 DIGEST_BYTES = 16
 BATCH = 256
@@ -67,7 +62,7 @@ class TraceEntry(NamedTuple):
         return f"{time} {kind} {node} {peer} {message} {fields!r}"
 
 
-Keep: TypeAlias = Literal["all", "entries", "lines"]
+Keep: TypeAlias = Literal["all", "entries", "lines", "all and lines"]
 
 
 class Trace:
@@ -76,12 +71,13 @@ class Trace:
     Args:
         keep: "all" keeps the entries and their digest, "entries" only those. "lines" keeps the lines and
             their digest, and only the last second of the entries, which saves time and memory in a long run.
+            "all and lines" keeps everything.
     """
 
     def __init__(self, keep: Keep = "all") -> None:
         self.entries: list[TraceEntry] = []
         self.lines: list[str] = []
-        self._keep = keep
+        self._keep, self.is_whole = keep, keep != "lines"
         self._digest = None if keep == "entries" else blake2b(digest_size=DIGEST_BYTES)
         self._new_lines: list[str] = []
 
@@ -100,9 +96,10 @@ class Trace:
         assert self._digest is not None
         lines, self._new_lines = self._new_lines, []
         self._digest.update("\n".join([*lines, ""]).encode("utf-8", "surrogatepass"))
-        if self._keep == "lines":
+        if self._keep in ("lines", "all and lines"):
             self.lines += lines
-            del self.entries[: _last_second(self.entries)]
+        if not self.is_whole:
+            del self.entries[: last_second(self.entries)]
         return self._digest.hexdigest()
 
 
@@ -122,54 +119,6 @@ def performed(entries: Iterable[TraceEntry], nodes: Collection[str]) -> Iterator
             yield each.node, "replace log", {}
 
 
-def waits(
-    entries: Sequence[TraceEntry], notes: Mapping[str, Sequence[NodeNote]], roles: Sequence[str]
-) -> list[str]:
-    """Describe each node and client: its role, and its unanswered requests.
-
-    Only the last second of the run counts. `roles` lists the kinds of notes that announce a role.
-    """
-    if not entries:
-        return []
-    sent: dict[str, Counter[tuple[str, str]]] = defaultdict(Counter)
-    received: dict[str, Counter[tuple[str, str]]] = defaultdict(Counter)
-    for entry in entries[_last_second(entries) :]:
-        if entry.kind in ("send", "receive", "answer"):
-            kind = str(entry.fields.get("type")) if isinstance(entry.fields, dict) else "message"
-            (sent if entry.kind == "send" else received)[entry.node][kind, entry.peer] += 1
-    sentences = [
-        f"{node} {_role(notes[node], roles)}: in the last second it {_told('sent', sent.get(node), 'to')} "
-        f"and {_told('received', received.get(node), 'from')}."
-        for node in notes
-    ]
-    return sentences + [
-        f"{client} asked {_told('', sent[client], 'of')} and {_told('got', received.get(client), 'from')}."
-        for client in sent
-        if client not in notes
-    ]
-
-
-def _last_second(entries: Sequence[TraceEntry]) -> int:
+def last_second(entries: Sequence[TraceEntry]) -> int:
     """Return the position at which the last second of some entries begins."""
     return bisect_right(entries, entries[-1].time - SECOND, key=attrgetter("time")) if entries else 0
-
-
-def _role(notes: Sequence[NodeNote], roles: Sequence[str]) -> str:
-    newest = next((note for note in reversed(notes) if note.kind in roles), None)
-    if newest is None:
-        return "has reported no role"
-    fields = ", ".join(f"{name} {value}" for name, value in newest.fields.items() if value is not None)
-    return f"has {fields}"
-
-
-def _told(verb: str, counts: Counter[tuple[str, str]] | None, preposition: str) -> str:
-    if not counts:
-        return f"{verb} nothing".strip()
-    by_type: dict[str, list[tuple[str, int]]] = {}
-    for (kind, peer), count in sorted(counts.items()):
-        by_type.setdefault(kind, []).append((peer, count))
-    parts = [
-        f"{sum(count for _, count in peers)} {kind} {preposition} {', '.join(peer for peer, _ in peers)}"
-        for kind, peers in by_type.items()
-    ]
-    return f"{verb} {'; '.join(parts)}".strip()

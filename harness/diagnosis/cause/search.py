@@ -161,7 +161,7 @@ def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
 
 def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, Outcome, Assessment, str]:
     """Return the case with its operations spelled out and without what came after its violation."""
-    resolved = resolve(case)
+    case, resolved = case.with_all_steps(), resolve(case)
     check_case(case, resolved)
     outcome = simulate(case, resolved, trace=True)
     assessment = assess(resolved, outcome)

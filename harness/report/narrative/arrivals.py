@@ -4,16 +4,20 @@
 - A *duplicate* is any copy of a message after the first.
 - A message is *stale* if its receiver has recorded a higher epoch than the message has, or if either end has
   restarted since it was sent. An *epoch* is a term, a ballot or the like.
+
+Stale messages are routine after each election, and most are ignored. One that made its receiver write a
+record or a note gets a line of its own, since it may be the cause. Of the others that came in time, only the
+first of each type is told.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from statistics import median_high
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...simulation.mishaps import longest_usual_delay
 from ..text import plural
-from .messages import MESSAGE, MILLISECOND, Sentence, between_nodes, seconds
+from .messages import MESSAGE, NOTE, Sentence, between_nodes, seconds
 from .phrases import say_sent
 from .values import say_value
 
@@ -22,9 +26,6 @@ if TYPE_CHECKING:
 
     from .events import Message, RunEvents
 
-LATE_NS = 50 * MILLISECOND
-LATE_FACTOR = 5
-"""A message is late if it takes longer than `LATE_NS`, and longer than so many times the median."""
 MAX_MARKS = 2
 """A line for several messages shows only so many of their marks."""
 EPOCHS = ("term", "ballot", "epoch", "view", "round")
@@ -37,27 +38,65 @@ class Arrival(NamedTuple):
     message: Message
     late: bool
     mark: str
+    is_acted_on: bool
+    """Whether it has a mark, and the receiver wrote a record or a note in answer."""
 
 
 def arrival_sentences(events: RunEvents) -> list[Sentence]:
     """Report the arrivals that are late, stale or duplicates; those of one node and instant share a line."""
     messages, marks = between_nodes(events), Marks(events)
     longest_usual = _longest_usual_delay(messages)
-    together: dict[tuple[int, str], list[Arrival]] = {}
+    reactions = _reactions(events)
+    together: dict[tuple[int, str, int | None], list[Arrival]] = {}
+    told_stale: set[str] = set()
     for message in messages:
         for copy, time in enumerate(message.arrivals):
-            arrival = Arrival(message, time - message.sent > longest_usual, marks.of(message, copy))
-            if arrival.late or arrival.mark:
-                together.setdefault((time, message.destination), []).append(arrival)
+            is_late, mark = time - message.sent > longest_usual, marks.of(message, copy)
+            is_acted_on = bool(mark) and (message.destination, _order(message, time)) in reactions
+            if is_late or copy or is_acted_on or (mark and message.type not in told_stale):
+                told_stale.update([message.type] if mark else [])
+                place = (time, message.destination, message.number if is_acted_on else None)
+                together.setdefault(place, []).append(Arrival(message, is_late, mark, is_acted_on))
     return [
-        Sentence(time, MESSAGE, _in_words(node, arrivals, events), {}, _order(arrivals[0].message, time))
-        for (time, node), arrivals in together.items()
+        Sentence(
+            time,
+            NOTE if arrivals[0].is_acted_on else MESSAGE,
+            _in_words(node, arrivals, events),
+            {},
+            _order(arrivals[0].message, time),
+        )
+        for (time, node, _), arrivals in together.items()
     ]
 
 
+def _reactions(events: RunEvents) -> set[tuple[str, int]]:
+    """Return the arrivals, by node and place in the trace, after which the node at once wrote something."""
+    arrivals: dict[tuple[str, int], list[int]] = {}
+    for message in events.messages:
+        for time, order in message.arrival_orders.items():
+            arrivals.setdefault((message.destination, time), []).append(order)
+    written = [(each.node, each.time, each.order) for each in events.notes]
+    written += [(each.node, each.time, each.order) for each in events.writes]
+    return {
+        (node, max(earlier))
+        for node, time, order in written
+        if (earlier := [each for each in arrivals.get((node, time), ()) if each < order])
+    }
+
+
+def mishaps_in_words(events: RunEvents) -> list[str]:
+    """Count the messages that were lost by chance, duplicated or late, such as "3 lost messages"."""
+    usual = _longest_usual_delay(between_nodes(events))
+    counts = {
+        "lost": sum(each.lost == "loss" for each in events.messages),
+        "duplicated": sum(len(each.arrivals) > 1 for each in events.messages),
+        "late": sum(each.arrivals[0] - each.sent > usual for each in events.messages if each.arrivals),
+    }
+    return [plural(count, f"{word} message") for word, count in counts.items() if count]
+
+
 def _longest_usual_delay(messages: Sequence[Message]) -> int:
-    delays = [each.arrivals[0] - each.sent for each in messages if each.arrivals]
-    return max(LATE_NS, LATE_FACTOR * median_high(delays or [0]))
+    return longest_usual_delay([each.arrivals[0] - each.sent for each in messages if each.arrivals])
 
 
 def _order(message: Message, time: int) -> int:
@@ -72,7 +111,8 @@ def _in_words(node: str, arrivals: Sequence[Arrival], events: RunEvents) -> str:
     if len(arrivals) == 1:
         message = arrivals[0].message
         what = say_sent(events.words, message)
-        mark = f" [{marked[0]}]" if marked else ""
+        acts = f"; {node} acts on it" if arrivals[0].is_acted_on else ""
+        mark = f" [{marked[0]}{acts}]" if marked else ""
         return f"{receives} what {message.source} sent at {sent}: {message.source} {what}{mark}"
     senders = Counter(each.message.source for each in arrivals)
     listed = ", ".join(f"{name} ({count})" for name, count in senders.items())
@@ -109,10 +149,9 @@ class Marks:
 
     def of(self, message: Message, copy: int = 0) -> str:
         """Return the mark for one copy of a message, or nothing."""
-        if copy:
-            return "duplicate"
-        arrived = _order(message, message.arrivals[0])
-        return self._of_old_epoch(message, arrived) or self._of_restart(message, arrived)
+        arrived = _order(message, message.arrivals[copy])
+        stale = self._of_old_epoch(message, arrived) or self._of_restart(message, arrived)
+        return ", ".join(filter(None, ("duplicate" if copy else "", stale)))
 
     def _of_old_epoch(self, message: Message, arrived: int) -> str:
         node = message.destination

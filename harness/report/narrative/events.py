@@ -11,6 +11,7 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...backends.sim.steps import StepFilter, Steps
 from ...runner.interpreter import NEMESIS
 from .connections import as_delivered
 from .phrases import Words, words_of
@@ -156,7 +157,12 @@ def read_events(case: RunSpec, outcome: Outcome, assessment: Assessment) -> RunE
         raise ValueError("A run can be told only if it was made with `trace=True`.")
     entries = outcome.trace.entries
     cited_operations, cited_notes = _cited(assessment)
-    messages = _messages(entries)
+    shown = StepFilter(case.steps or Steps(), case.names)
+    messages = [
+        each
+        for each in _messages(entries)
+        if not shown.loses(each.sent, each.source, each.destination, each.type)
+    ]
     operations = _operations(outcome.lines, messages, cited_operations)
     node_events, notes = _node_events_and_notes(entries, cited_notes)
     asking = (each.source for each in messages if each.source not in case.names)

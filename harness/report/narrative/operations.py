@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from .events import Attempt, Operation, RunEvents
 
 MAX_VALUE_CHARS = 30
+MAX_TOLD_ATTEMPTS = 3
+"""An operation that no node answered after more attempts is told by their number alone."""
 LAST_ORDER = 1e18
 READS = ("read", "get")
 HIDDEN_FIELDS = ("type", "in_reply_to", "msg_id")
@@ -77,6 +79,8 @@ def told(operation: Operation) -> str:
         if operation.f in READS or operation.result not in (None, operation.value):
             return say_value(operation.result, MAX_VALUE_CHARS)
         return "ok" if operation.applied else "ok, unequal"
+    if operation.status == "info" and len(operation.attempts) > MAX_TOLD_ATTEMPTS:
+        return "nothing definite"
     error = "" if operation.error is None else f": {shorten(_plain(operation.error), 60)}"
     return f"that it failed{error}" if operation.status == "fail" else f"nothing definite{error}"
 
@@ -92,6 +96,8 @@ def answering(operation: Operation) -> Attempt | None:
 def by_whom(operation: Operation) -> str:
     """Say which node answered, and what became of the other attempts."""
     served = answering(operation)
+    if served is None and len(operation.attempts) > MAX_TOLD_ATTEMPTS:
+        return f" ({len(operation.attempts)} attempts)"
     if operation.status == "fail":
         asked_of = Counter(each.node for each in operation.attempts)
         return f", having asked {_listed(asked_of)}" if len(operation.attempts) > 1 else ""

@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from ...backends.sim.steps import Steps
 from ...spec.members import as_typed
 from ...verdict import kind_in_words
 from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
 from ..witness.view import POSITIONS, clearest_first
-from .arrivals import arrival_sentences
+from .arrivals import arrival_sentences, mishaps_in_words
 from .events import RunEvents, read_events
 from .faults_and_notes import incident_sentences, note_sentences
 from .messages import (
@@ -102,12 +103,23 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
         f"({', '.join(events.nodes)}), simulated with seed {case.seed}: "
         f"{plural(len(events.operations), 'operation')} of the workload {_short(case.workload)}, "
         f"{plural(len(events.messages), 'message')}, {events.end / SECOND:.{digits}f} s of virtual time; "
-        f"faults: {', '.join(part for part in (injected, points) if part) or 'none'}."
+        f"faults: {', '.join(filter(None, (injected, points, *mishaps_in_words(events)))) or 'none'}."
+        f"{_left_out(case)}"
     )
     if not assessment.violations:
         return wrap(f"{text} No violation was found.", width)
     first = clearest_first([each.to_json() for each in assessment.violations])[0]
     return [*wrap(first["summary"], width, "INVALID  ", GAP), *wrap(text, width, GAP)]
+
+
+def _left_out(case: RunSpec) -> str:
+    """Say which steps the shrinker has left out, since the story doesn't show them."""
+    steps = case.steps or Steps()
+    kept = {"other messages are lost": steps.messages, "some timers are late": steps.timers}
+    parts = [words for words, listed in kept.items() if listed is not None]
+    return (
+        f" To keep the story short, {' and '.join(parts)}; the run fails without that too." if parts else ""
+    )
 
 
 def _short(reference: str) -> str:

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+MIN_SAVED_CHARS = 20
+"""A value is shortened only if that saves this much."""
 CHARS_BEFORE, CHARS_AFTER, CHARS_AT_ENDS = 5, 8, 8
 """Characters that are kept before and from the first difference, and at each end."""
 
@@ -42,7 +44,7 @@ def in_full(value: Any) -> str:
 def say_value(value: Any, longest: int = 60) -> str:
     """Return a value as JSON of about that length."""
     text, story = in_full(value), _STORY.get()
-    short = shorten(text, longest)
+    short = text if len(text) < longest + MIN_SAVED_CHARS else shorten(text, longest)
     if story is None or short == text:
         return short
     story.alike[short].add(text)

@@ -12,7 +12,7 @@ from splitbrain.checkers.isolation import levels
 
 from ..text import as_json, clock, printable
 from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
-from .where import Fault, faults_around, stall_in_words, where_and_when
+from .where import Fault, faults_around, stall_in_words, where_and_when, with_mishaps
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -161,6 +161,8 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     if "refused" in evidence:
         moment = evidence["time"] / 1e9
         where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [Event("", time=moment)], known)
+    if where and moment is not None and "mishaps" in context:
+        where = with_mishaps(where, context["mishaps"], moment, {each.node for each in events})
     is_open = violation.get("kind") == "LOST" and "notes" in evidence and moment is not None
     later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     if later:

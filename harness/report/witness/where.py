@@ -12,10 +12,13 @@ from splitbrain.checkers.values import listed
 from ..text import clock, plural, printable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from .view import Edge, Event
 
+NO_FAULT, NO_FAULT_YET = "with no fault injected", "before any fault"
+RECENT_SECONDS = 0.5
+"""A late message is named if it arrived at most this long before the violation showed."""
 MAX_NAMED_FAULTS = 2
 MAX_LABEL_CHARS = 48
 """An operation with a longer label is named by its position."""
@@ -114,6 +117,35 @@ def stall_in_words(
     return f"The stall began at {clock(begin)}, {_faults_then(begin, end, [], since, faults)}.", end
 
 
+def with_mishaps(where: str, mishaps: Mapping[str, Any], moment: float, nodes: Collection[str]) -> str:
+    """Add what the simulated network had done by then (`spec/mishaps.py`), and to which of these nodes."""
+    until = moment * 1e9 + 1_000  # the moment is rounded
+    arrived = [each for each in mishaps["late"] if each["time"] <= until]
+    firsts = {"lost": mishaps["first_loss"], "duplicated": mishaps["first_copy"]}
+    verbs = [verb for verb, first in firsts.items() if first is not None and first <= until]
+    verbs += ["delayed"] * bool(arrived)
+    if not verbs:
+        return where
+    calm = where.replace(f", {NO_FAULT}.", ".").replace(f", {NO_FAULT_YET}.", ".")
+    opening = (
+        "Messages had also been"
+        if calm == where
+        else "No node had been stopped or cut off, but messages were"
+    )
+    told = f"{calm} {opening} {listed(verbs)}"
+    recent = [
+        each for each in arrived if each["node"] in nodes and each["time"] > until - RECENT_SECONDS * 1e9
+    ]
+    if not recent:
+        return f"{told}."
+    last = max(recent, key=lambda each: (each["time"] >= until - 2_000, each["delay"]))
+    delay = last["delay"] / 1e9
+    what = f"{'a copy of ' if last['is_copy'] else ''}{last['source']}'s `{last['type']}`"
+    return printable(
+        f"{told}: at {clock(last['time'] / 1e9)}, {last['node']} got {what}, {delay:.2g} s late."
+    )
+
+
 def _end(event: Event) -> float:
     """Return when an operation returned; for a note, or an operation that never did, when it began."""
     return (event.end_time if event.complete is not None else None) or event.time or 0.0
@@ -136,7 +168,7 @@ def _faults_then(
 ) -> str:
     """Name the faults that were on, and the last one before if it is more relevant to the witness."""
     if not faults:
-        return "with no fault injected"
+        return NO_FAULT
 
     def relevance(fault: Fault) -> int:
         """Rank a fault: it stopped a node on which the violation showed, hit one, or hit another's node."""
@@ -160,4 +192,4 @@ def _faults_then(
             first = min(others, key=lambda each: each.began)
             rest = f", and {plural(len(others) - 1, 'other fault')}" if len(others) > 1 else ""
             clauses.append(f"after {first.text}, which began at {clock(first.began)}{rest}")
-    return ", and ".join(clauses) or "before any fault"
+    return ", and ".join(clauses) or NO_FAULT_YET

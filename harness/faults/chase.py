@@ -1,0 +1,299 @@
+"""A *chase*: a fault that follows whichever node serves the clients, as when Jepsen partitions the primaries.
+
+    {"id": "chase", "fault": "partition", "for": 1.2, "when": {"effect": "served", "after": 0.5, "until": 6}}
+
+A plan that is drawn beforehand seldom strikes a node that has just taken over, and that is where the bugs of
+leader changes are. A chase cuts the serving node off, and waits until the other side has served a few
+operations, for at most `for` seconds. It then *moves* the cut to the node that serves now, without a heal in
+between. Another fault than a partition, such as a pause, moves from node to node in the same way.
+
+A chase knows no protocol. The *serving node* is the last one that answered an operation, or the leader of its
+group if the system names one, since some followers pass requests on.
+
+An entry that waits for the effect `moved` is a *companion*, and strikes at a `share` of the moves:
+
+    a partition that holds    holds the messages to the serving node just before the cut, and lets them
+                              through the cut later: old answers reach a deposed leader
+    membership                asks for the removal of a node while the cut is new
+    a fault that stops nodes  restarts one side, or both, before the next move
+    any other fault           is on the serving node for as long as that is cut off
+
+Each strike is an ordinary timed fault, a tick after its cause. So a run's strikes are a plan that repeats the
+run without any chase, and a shrinker can remove them one by one.
+"""
+
+from __future__ import annotations
+
+import math
+from itertools import count
+from random import Random
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+
+from msgspec import convert
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from .kinds.membership import Membership
+from .kinds.partition import Partition
+from .occurrence import Occurrence, Phase
+from .plan import ChaseConditions, CompanionConditions, PlannedFault
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Generator, Mapping, Sequence
+
+    from .base import Fault
+    from .targets import Cluster
+
+TICK = 10_000
+"""Nanoseconds from a cause to its strike."""
+CONFIRMATION_POLL = SECOND // 100
+"""How often a strike is looked at while its effect has yet to be observed."""
+FEWEST_VOTERS = 3
+"""A chase removes no member from a group of this size."""
+
+# These are shares of `for`, which is about the time that the system takes to replace a leader.
+HELD_BEFORE_CUT = (0.0025, 0.07)
+HELD_AFTER_SERVICE = (0.015, 0.12)
+BEFORE_REMOVAL = (0.001, 0.04)
+HEALED = (0.025, 0.33)
+DOWN = (0.002, 0.04)
+REMOVAL, RESTART, MORE_SERVICE = 0.03, 0.07, 0.25
+
+
+class _Wait(NamedTuple):
+    """The script goes on at the time `until`, or when some `nodes` have served so many `operations`."""
+
+    until: int
+    nodes: Collection[str] = ()
+    operations: float = math.inf
+
+
+_Script: TypeAlias = "Generator[_Wait, None, None]"
+
+
+class _Sides(NamedTuple):
+    """The two sides of a cut. `share` is that of the serving node's side among the voters of its group."""
+
+    serving: str
+    near: list[str]
+    far: list[str]
+    share: float
+
+    @property
+    def working(self) -> list[str]:
+        """The side that should be able to go on."""
+        return self.near if self.share > 1 / 2 else self.far
+
+    @property
+    def stranded(self) -> list[str]:
+        return self.far if self.share > 1 / 2 else self.near
+
+
+class Surroundings(NamedTuple):
+    """What a chase needs of the nemesis."""
+
+    cluster: Cluster
+    faults: Mapping[str, Fault]
+    companions: Sequence[PlannedFault]
+    leaders: Callable[[], Collection[str]]
+    """Returns the nodes that lead now."""
+    add: Callable[[PlannedFault, str], Occurrence]
+    """Plans a strike of the entry with that id."""
+
+
+class Chase:
+    """Carries out one entry that waits for `served`, and its companions. Times are nanoseconds."""
+
+    def __init__(self, entry: PlannedFault, around: Surroundings, seed: int) -> None:
+        assert entry.when is not None
+        self._entry, self._around = entry, around
+        self._how = convert(entry.when.where, ChaseConditions)
+        self._random = Random(f"{seed}/{entry.id}")
+        self._until = round(entry.planned_end * SECOND)
+        self._now = round(entry.instant * SECOND)
+        self._numbers = count(1)
+        self._last_server: str | None = None
+        self._removed: list[str] = []
+        self._script = self._moves()
+        self._wait: _Wait | None = _Wait(self._now)
+
+    def next_wake(self) -> int | None:
+        """Return when to call `advance`, or None once the chase is over."""
+        return self._wait and self._wait.until
+
+    def served(self, node: str, now: int) -> bool:
+        """Count an operation that succeeded, and return whether the chase has waited for it."""
+        self._last_server, wait = node, self._wait
+        if wait is None or node not in wait.nodes:
+            return False
+        self._wait = _Wait(now) if wait.operations <= 1 else wait._replace(operations=wait.operations - 1)
+        return wait.operations <= 1
+
+    def advance(self, now: int) -> None:
+        """Plan the strikes that are due, and the ends of earlier ones."""
+        if self._wait is not None and now >= self._wait.until:
+            self._now = now
+            self._wait = next(self._script, None) if now + 2 * TICK < self._until else None
+
+    def close(self) -> None:
+        self._wait = None
+
+    # The script.
+
+    def _moves(self) -> _Script:
+        if self._last_server is None:
+            yield self._wait_for(1.0, self._around.cluster.nodes, 1)
+        on: list[Occurrence] = []
+        for move in count():
+            # A last strike must have the time to be seen to take effect.
+            if move and self._now + self._span(MORE_SERVICE) >= self._until:
+                return
+            sides = self._sides(may_tie=move > 0)
+            self._end(on)
+            held = yield from self._hold_answers(sides)
+            on = [self._cut(sides), *self._beside_the_cut(sides)]
+            yield from self._remove_members(sides)
+            if held and self._random.random() < self._how.early:
+                yield from self._let_through(held, on, sides)
+            yield self._wait_for(1.0, sides.working, 1)
+            if self._random.random() < 0.7:
+                yield self._wait_for(MORE_SERVICE, sides.working, round(self._spread(1, 12)))
+            if held:
+                yield self._wait_for(self._spread(*HELD_AFTER_SERVICE))
+                yield from self._let_through(held, on, sides)
+            yield from self._confirmed(on)
+            yield from self._restart(sides)
+            if self._random.random() < self._how.heal:
+                self._end(on)
+                yield self._wait_for(self._spread(*HEALED))
+
+    def _sides(self, *, may_tie: bool) -> _Sides:
+        random, cluster = self._random, self._around.cluster
+        last = self._last_server or random.choice(cluster.nodes)
+        [place] = [(each.role, each.group) for each in cluster.members if each.name == last]
+        peers = [each.name for each in cluster.members if (each.role, each.group) == place]
+        serving = next((node for node in self._around.leaders() if node in peers), last)
+        peers = peers if len(peers) > 1 else list(cluster.nodes)
+        others = [node for node in peers if node != serving and node not in self._removed]
+        voters = len(others) + 1
+        if not isinstance(self._around.faults[self._entry.fault], Partition):
+            size = 1
+        elif may_tie and voters % 2 == 0 and random.random() < 1 / 2:
+            size = voters // 2  # neither half has a majority, unless it has removed a node of the other
+        elif random.random() < self._how.majority:
+            size = random.randint(voters // 2 + 1, max(voters // 2 + 1, voters - 1))
+        else:
+            size = random.randint(1, max(1, (voters - 1) // 2))
+        near = [serving, *random.sample(others, max(0, min(size, len(peers) - 1) - 1))]
+        share = len(near) / voters
+        if share > 1 / 2:
+            near += [node for node in cluster.nodes if node not in peers]
+        return _Sides(serving, near, [node for node in cluster.nodes if node not in near], share)
+
+    def _cut(self, sides: _Sides) -> Occurrence:
+        if isinstance(self._around.faults[self._entry.fault], Partition):
+            return self._strike(self._entry, None, groups=[sides.near, sides.far])
+        return self._strike(self._entry, (sides.serving,))
+
+    def _hold_answers(self, sides: _Sides) -> Generator[_Wait, None, list[Occurrence]]:
+        links = [[far, near] for far in sides.far for near in sides.near]
+        companions = self._companions(lambda fault: isinstance(fault, Partition))
+        held = [self._strike(each, None, links=links) for each in companions if sides.share <= 1 / 2]
+        if held:
+            yield self._wait_for(self._spread(*HELD_BEFORE_CUT))
+            yield from self._confirmed(held)
+        return held
+
+    def _let_through(self, held: list[Occurrence], on: list[Occurrence], sides: _Sides) -> _Script:
+        """Open the cut for a tick, in which the held messages arrive, and nothing else."""
+        yield from self._confirmed(on[:1])
+        self._end(held)
+        self._end(on[:1])
+        yield _Wait(self._now + TICK)
+        on[0] = self._cut(sides)
+
+    def _beside_the_cut(self, sides: _Sides) -> list[Occurrence]:
+        companions = self._companions(
+            lambda fault: not (fault.stops_nodes or isinstance(fault, Partition | Membership))
+        )
+        return [self._strike(each, (sides.serving,)) for each in companions if sides.share < 1 / 2]
+
+    def _remove_members(self, sides: _Sides) -> _Script:
+        """Ask for removals. A stranded leader can't commit one, so that request is soon given up."""
+        random, can_commit = self._random, sides.share > 1 / 2
+        for companion in self._companions(lambda fault: isinstance(fault, Membership)):
+            yield self._wait_for(self._spread(*BEFORE_REMOVAL))
+            for _ in range(random.randint(1, 2) if can_commit else 1):
+                side = sides.near if random.random() < (0.7 if can_commit else 0.1) else sides.far
+                nodes = [node for node in side if node not in (sides.serving, *self._removed)]
+                if not nodes or len(self._around.cluster.nodes) - len(self._removed) <= FEWEST_VOTERS:
+                    return
+                strike = self._strike(companion, (random.choice(nodes),))
+                if sides.share >= 1 / 2:
+                    self._removed += strike.entry.target or ()
+                else:
+                    self._end([strike], after=round(companion.lasts * SECOND))
+                yield self._wait_for(REMOVAL)
+
+    def _restart(self, sides: _Sides) -> _Script:
+        for companion in self._companions(lambda fault: fault.stops_nodes):
+            nodes = self._random.choice([*[sides.stranded] * 2, sides.working, [*sides.near, *sides.far]])
+            self._end([self._strike(companion, tuple(nodes))], after=self._span(self._spread(*DOWN)))
+            yield self._wait_for(RESTART)
+
+    # Its means.
+
+    def _companions(self, is_wanted: Callable[[Fault], bool]) -> list[PlannedFault]:
+        """Draw which companions of some kind take part in this move."""
+        return [
+            each
+            for each in self._around.companions
+            if each.when is not None
+            and is_wanted(self._around.faults[each.fault])
+            and each.instant <= self._now / SECOND < each.planned_end
+            and self._random.random() < convert(each.when.where, CompanionConditions).share
+        ]
+
+    def _strike(self, entry: PlannedFault, target: tuple[str, ...] | None, **parameters: Any) -> Occurrence:
+        """Plan a fault from the next tick to the end of the chase."""
+        at = self._now + TICK
+        strike = PlannedFault(
+            f"{entry.id}.{next(self._numbers)}",
+            entry.fault,
+            (self._until - at) / SECOND,
+            at / SECOND,
+            target=target,
+            parameters={**entry.parameters, **parameters},
+        )
+        return self._around.add(strike, entry.id)
+
+    def _end(self, strikes: list[Occurrence], after: int = 0) -> None:
+        """End some strikes in a tick, or that much later, and empty the list."""
+        while strikes:
+            strike = strikes.pop()
+            began = round(strike.entry.instant * SECOND)
+            end = min(max(self._now + after, began) + TICK, self._until)
+            strike.entry = replace(strike.entry, lasts=(end - began) / SECOND)
+            if strike.phase is Phase.ON:
+                strike.due = end
+
+    def _confirmed(self, strikes: Sequence[Occurrence]) -> _Script:
+        """Wait until some strikes were seen to take effect, or were seen not to."""
+
+        def is_open(strike: Occurrence) -> bool:
+            is_watched = strike.phase is Phase.ON and strike.watch is not None and not strike.watch.decided
+            return is_watched or strike.phase in (Phase.WAITING, Phase.BEGINNING)
+
+        while any(map(is_open, strikes)):
+            yield _Wait(self._now + CONFIRMATION_POLL)
+
+    def _wait_for(self, share: float, nodes: Collection[str] = (), operations: float = math.inf) -> _Wait:
+        return _Wait(min(self._now + self._span(share), self._until), nodes, operations)
+
+    def _span(self, share: float) -> int:
+        return round(share * self._entry.lasts * SECOND)
+
+    def _spread(self, low: float, high: float) -> float:
+        """Return a log-uniform number."""
+        return low * math.exp(self._random.random() * math.log(high / low))

@@ -1,0 +1,56 @@
+"""The last pass of the shrinker: leaves out the single messages and timers that a violation doesn't need.
+
+Heartbeats, and the answers of nodes that no majority needs, remain when all faults and operations are
+minimal. A message that is left out is lost, and a timer that is left out is late (`backends/sim/steps.py`).
+So this is fair only to a system that claims to survive losses, or pauses, which make timers late.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from splitbrain.systems.external import External
+
+from ..backends.sim import steps
+from ..backends.sim.steps import MessageStep, TimerStep, steps_of
+from .delta_debugging import thin
+from .remove import LIVE
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from .delta_debugging import Steps
+    from .remove import Facts
+
+MAX_STEPS = 1_000
+"""Each step costs a few runs. Nobody reads a longer story step by step."""
+
+
+def applies(resolved: Resolved, kind: str) -> bool:
+    """Losses would excuse a stall, and the connections of a whole program send again what is lost."""
+    return kind != LIVE and not any(issubclass(each, External) for each in resolved.classes.values())
+
+
+def single_steps(case: RunSpec, facts: Facts) -> Steps:
+    """Confine the run to ever fewer of its steps. The facts need a trace."""
+    assert facts.outcome.trace is not None
+    taken = dict(steps_of(facts.outcome.trace.entries, until=facts.evidence()[1]))
+    tolerated = facts.outcome.system.tolerated()
+    kinds = tuple(
+        kind for kind, fault in ((MessageStep, "lossy"), (TimerStep, "pause")) if fault in tolerated
+    )
+    optional = [step for step, continues in taken.items() if isinstance(step, kinds) and not continues]
+
+    def confined(kept: Sequence[MessageStep | TimerStep]) -> RunSpec:
+        gone = set(optional).difference(kept)
+        messages = tuple(each for each in taken if isinstance(each, MessageStep) and each not in gone)
+        timers = tuple(each for each in taken if isinstance(each, TimerStep) and each not in gone)
+        only = steps.Steps(messages if MessageStep in kinds else None, timers if TimerStep in kinds else None)
+        return replace(case, steps=only)
+
+    if len(optional) <= MAX_STEPS:
+        yield from thin(optional, confined)

@@ -1,0 +1,47 @@
+"""What the simulated network did to messages by itself, apart from planned faults.
+
+A verdict that names only the plan's faults would blame a healthy cluster for what a lost or late message
+caused. So a stored run keeps these facts, and `report/witness/where.py` tells those before the violation.
+"""
+
+from __future__ import annotations
+
+from statistics import median_high
+from typing import TYPE_CHECKING
+
+from ..spec.mishaps import LateMessage, Mishaps
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..backends.sim.trace import TraceEntry
+
+LATE_NS = 50_000_000
+LATE_FACTOR = 5
+"""A message is late if it takes longer than `LATE_NS`, and longer than so many times the median."""
+MOMENT_NS = 100_000_000
+"""Of the late messages that a node gets within this time, only the latest is kept."""
+
+
+def longest_usual_delay(delays: Sequence[int]) -> int:
+    """Return the longest delay that is not late, among these of one run."""
+    return max(LATE_NS, LATE_FACTOR * median_high(delays or [0]))
+
+
+def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
+    """Return the mishaps in a whole trace, or None if there are none."""
+    sent = {each.message: each.time for each in entries if each.kind == "send"}
+    arrivals = [each for each in entries if each.kind == "receive" and each.message in sent]
+    usual = longest_usual_delay([each.time - sent[each.message] for each in arrivals])
+    late: dict[tuple[str, int], LateMessage] = {}
+    seen = set()
+    for each in arrivals:
+        delay, place = each.time - sent[each.message], (each.node, each.time // MOMENT_NS)
+        if delay > (late[place].delay if place in late else usual):
+            kind = str(each.fields.get("type"))
+            late[place] = LateMessage(each.time, each.node, each.peer, kind, delay, each.message in seen)
+        seen.add(each.message)
+    losses = (each.time for each in entries if each.kind == "lost" and each.fields == "loss")
+    copies = (each.time for each in entries if each.kind == "copy")
+    found = Mishaps(next(losses, None), next(copies, None), tuple(late.values()))
+    return None if found == Mishaps() else found
