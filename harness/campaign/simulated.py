@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from ..backends.sim.watchdog import StuckError
 from ..findings.fingerprint import fingerprint
 from ..search.generate.cases import draw, surveyed
-from ..search.task import Task, repeats
+from ..search.task import Task, case_of, repeats
 from ..simulation.coverage import milestones_of
 from ..simulation.stored_run import keep_case
 from ..store.run_journals import FAILED, Run
@@ -55,6 +55,6 @@ def simulate_one(test: Test, run: Run, store: Path, *, check_determinism: bool) 
     )
     if run.verdict != "invalid" or test.canary:
         return run
-    verdict, directory = keep_case(draw(space, run.seed), store, datetime.fromisoformat(run.started))
+    verdict, directory = keep_case(case_of(space, made), store, datetime.fromisoformat(run.started))
     found = fingerprint(run.system, verdict.to_json()["violations"])
     return replace(run, findings=(found.id,), reason=found.sentence, where=str(directory.path))

@@ -157,11 +157,11 @@ class Chase:
             if held and self._random.random() < self._how.early:
                 yield from self._let_through(held, on, sides)
             yield self._wait_for(1.0, sides.working, 1)
-            if self._random.random() < 0.7:
-                yield self._wait_for(MORE_SERVICE, sides.working, round(self._spread(1, 12)))
-            if held:
+            if held:  # soon, since a stranded leader steps down by itself
                 yield self._wait_for(self._spread(*HELD_AFTER_SERVICE))
                 yield from self._let_through(held, on, sides)
+            if self._random.random() < 0.7:
+                yield self._wait_for(MORE_SERVICE, sides.working, round(self._spread(1, 12)))
             yield from self._confirmed(on)
             yield from self._restart(sides)
             if self._random.random() < self._how.heal:

@@ -10,6 +10,7 @@ of a verdict's JSON. Times are seconds since the run began.
     strike        the last kill or power cut before the first violation, if any (`strikes.last_strike`)
     trial         the only trial with a fault, if the plan has trials (`trials/verdict.py`)
     notes         those in the evidence: `node`, `line`, `time`
+    size          a sentence, if a search changed the number of nodes
     mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """
 
@@ -48,6 +49,7 @@ def context_of(
     crashes: Iterable[tuple[CrashPoint, int]] = (),
     lines: Sequence[Mapping[str, Any]] | None = None,
     mishaps: Mishaps | None = None,
+    size: str = "",
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
     evidence = [each.evidence for each in violations]
@@ -61,6 +63,7 @@ def context_of(
     every += [_crash(*each) for each in crashes]
     return {
         **({"mishaps": mishaps.to_json()} if mishaps and violations else {}),
+        **({"size": size} if size and violations else {}),
         "faults": sorted(every, key=lambda each: each["began"]),
         "operations": list(_operations(history, drawn, cited, lines)),
         "notes": [

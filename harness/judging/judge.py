@@ -44,7 +44,7 @@ from .measurements import measure, parse_requirements
 from .programs import measure_programs, replies
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
 from .remarks.endpoints import remarks_on_what_is_left, with_endpoints
-from .remarks.hints import hints_for_the_author, remarks_on_errors
+from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
 from .remarks.idle_time import remarks_on_idle_time
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
@@ -138,6 +138,7 @@ def judge(
         faults=outcome.faults,
         crashes=outcome.crashes,
         mishaps=outcome.mishaps,
+        size=other_size(spec, resolved.system),
     )
     return conclude(
         results,

@@ -13,6 +13,7 @@ from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.plan import validate_plan
 from ..judging.context import context_of
+from ..judging.remarks.hints import other_size
 from ..simulation.check_case import Assessment, assess
 from ..simulation.edits import with_faults, without_chases
 from ..simulation.programs import with_hash_seed
@@ -189,5 +190,6 @@ def verdict_of(repetition: Repetition) -> Verdict:
             crashes=outcome.struck.items(),
             lines=outcome.lines,
             mishaps=outcome.mishaps,
+            size=other_size(repetition.case, outcome.system),
         ),
     )

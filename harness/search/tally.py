@@ -13,6 +13,7 @@ from ..simulation.coverage import Coverage, merge
 from .extent import Extent
 from .generate.cases import draw
 from .generate.space import Limits
+from .task import case_of
 
 if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
@@ -56,7 +57,8 @@ class SearchResult(Tally):
 
     def case(self, seed: int) -> RunSpec:
         """Return the case of a run that did not pass."""
-        return draw(self.task.space(), seed)
+        space = self.task.space()
+        return case_of(space, self.failing[seed]) if seed in self.failing else draw(space, seed)
 
     def by_kind(self) -> dict[str, list[Run]]:
         """Return the findings by kind, each list by seed; a run with several kinds is under each."""

@@ -25,6 +25,7 @@ from ..simulation.simulate import Outcome, simulate
 from ..store.run_journals import Run
 from .extent import has_telling_states, states_of
 from .generate.cases import draw
+from .generate.chases import draw_chase, has_chase
 from .generate.space import Limits, Space, Vocabulary, open_space
 
 if TYPE_CHECKING:
@@ -71,15 +72,26 @@ class Task:
         number: int,
         case: RunSpec,
     ) -> Run:
-        """Run a case as the run with this number.
+        """Run a case as the run with this number, and then the chase of that seed, if it has one.
+
+        A chase only adds a chance to find a violation. Without one, the result is that of the first case.
 
         A run in which a step hung has the verdict `FAILED`.
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
-            return replace(summarise(space, case, patterns, covered=covered)[0], seed=number)
+            run = replace(summarise(space, case, patterns, covered=covered)[0], seed=number)
+            if run.verdict == "invalid" or not has_chase(space, number):
+                return run
+            chase = summarise(space, draw_chase(space, number), patterns)[0]
+            return replace(chase, chased=True) if chase.verdict == "invalid" else run
         except StuckError as error:
             return Run(system=space.described.name, seed=number, started="", reason=str(error))
+
+
+def case_of(space: Space, run: Run) -> RunSpec:
+    """Return the case that gave a result."""
+    return (draw_chase if run.chased else draw)(space, run.seed)
 
 
 @collection_rare()

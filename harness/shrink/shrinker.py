@@ -88,6 +88,12 @@ SCHEDULE = (
 )
 """Passes for a case that needs its network conditions."""
 
+STEPS = (
+    Pass("steps by link and timer", single_steps.by_lane),
+    Pass("single steps", single_steps.single_steps),
+)
+"""Passes that confine the run to some of its steps. No other pass can follow them."""
+
 
 class Size(Struct, frozen=True, rename={"overrides": "deviations"}):
     """The size of a case: client operations, faults (including crash points), overrides and nodes."""
@@ -217,7 +223,7 @@ class _Search:
         if single_steps.applies(self._resolved, self._facts.kind):
             self._is_tracing = True
             self._accept(self.best)
-            self._until_nothing_changes((Pass("single steps", single_steps.single_steps),))
+            self._until_nothing_changes(STEPS)
 
     def _until_nothing_changes(self, passes: tuple[Pass, ...]) -> None:
         before = None

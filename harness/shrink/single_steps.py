@@ -19,12 +19,14 @@ from .delta_debugging import thin
 from .remove import LIVE
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from .delta_debugging import Steps
     from .remove import Facts
+
+Step = MessageStep | TimerStep
 
 MAX_STEPS = 1_000
 """Each step costs a few runs. Nobody reads a longer story step by step."""
@@ -35,8 +37,8 @@ def applies(resolved: Resolved, kind: str) -> bool:
     return kind != LIVE and not any(issubclass(each, External) for each in resolved.classes.values())
 
 
-def single_steps(case: RunSpec, facts: Facts) -> Steps:
-    """Confine the run to ever fewer of its steps. The facts need a trace."""
+def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:
+    """Confine the run to ever fewer of its steps, or of groups of them. The facts need a trace."""
     assert facts.outcome.trace is not None
     taken = dict(steps_of(facts.outcome.trace.entries, until=facts.evidence()[1]))
     tolerated = facts.outcome.system.tolerated()
@@ -45,12 +47,18 @@ def single_steps(case: RunSpec, facts: Facts) -> Steps:
     )
     optional = [step for step, continues in taken.items() if isinstance(step, kinds) and not continues]
 
-    def confined(kept: Sequence[MessageStep | TimerStep]) -> RunSpec:
-        gone = set(optional).difference(kept)
+    def confined(groups: Sequence[object]) -> RunSpec:
+        kept = set(groups)
+        gone = {step for step in optional if group(step) not in kept}
         messages = tuple(each for each in taken if isinstance(each, MessageStep) and each not in gone)
         timers = tuple(each for each in taken if isinstance(each, TimerStep) and each not in gone)
         only = steps.Steps(messages if MessageStep in kinds else None, timers if TimerStep in kinds else None)
         return replace(case, steps=only)
 
     if len(optional) <= MAX_STEPS:
-        yield from thin(optional, confined)
+        yield from thin(list(dict.fromkeys(map(group, optional))), confined)
+
+
+def by_lane(case: RunSpec, facts: Facts) -> Steps:
+    """Leave out all messages of a type on a link, or all firings of a timer: one may stand in for another."""
+    return single_steps(case, facts, lambda step: step[1:])

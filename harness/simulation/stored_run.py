@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from splitbrain.histories import Journal
 from splitbrain.histories.gc_pause import collection_rare
 
-from ..backends.sim.environment import EVEN, Disk, Environment, Network
+from ..backends.sim.environment import EVEN, USUAL
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveChecker
 from ..replay.file import write_replay
@@ -41,12 +41,6 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
-
-USUAL = Environment(
-    Network(latency=300_000, spread=1_200_000, tail=0.01, tail_latency=8_000_000),
-    Disk(sync=200_000, spread=800_000),
-)
-"""A network and disks typical of one rack, with a round trip of about two milliseconds."""
 
 
 @collection_rare()

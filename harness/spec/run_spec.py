@@ -160,6 +160,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def references(self) -> tuple[str, ...]:
         """The names that may refer to a file, that of the system first."""
         return (self.system, self.workload, *self.promises, *(entry.fault for entry in self.plan.faults))
+
     def with_all_steps(self) -> RunSpec:
         """Return the run without its confinement to some `steps`."""
         return replace(self, steps=UNSET)

@@ -96,6 +96,8 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The specification of a run of the guided search, in the journals of earlier releases."""
     reached: tuple[str, ...] = ()
     """The milestones of the system that a simulated run saw."""
+    chased: bool = False
+    """Whether this is the result of its seed's second case, a chase (`search/generate/chases.py`)."""
     nodes: int = 0
     states: tuple[int, ...] = ()
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""

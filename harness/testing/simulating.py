@@ -30,7 +30,7 @@ from ..report.simulated_failure import write_failure
 from ..report.stored_story import read_story
 from ..report.text import plural
 from ..search.explore import explore
-from ..search.generate.cases import draw, survey
+from ..search.generate.cases import survey
 from ..search.generate.space import Limits
 from ..search.task import Task, repeats
 from ..search.verdict import conclude_search
@@ -162,7 +162,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         raise KeyboardInterrupt
     if search.findings:
         seed, kind = search.findings[0].seed, search.findings[0].kinds[-1]
-        case = draw(space, seed)
+        case = search.case(seed)
         if shrink_seconds > 0:
             case = shrink(case, kind, seconds=shrink_seconds, clock=process_time).case
         folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))

@@ -102,3 +102,9 @@ class Environment(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 EVEN = Environment()
+
+USUAL = Environment(
+    Network(latency=300_000, spread=1_200_000, tail=0.01, tail_latency=8_000_000),
+    Disk(sync=200_000, spread=800_000),
+)
+"""A network and disks typical of one rack, with a round trip of about two milliseconds."""

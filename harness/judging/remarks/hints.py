@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...backends.capabilities import OWN_CLIENT, can
 from ...backends.events import RESTARTED
+from ...backends.sim.environment import EVEN, USUAL
 from ...servers.adapter import GAVE_UP, LEFT
 from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 
@@ -16,8 +17,10 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import Violation
     from splitbrain.histories import History
     from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import System
 
     from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
     from ...verdict import Gate
 
 MAX_HINTS = 8
@@ -65,3 +68,18 @@ def remarks_on_errors(
         *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),
     ]
     return specific or many_errors(history)
+
+
+def other_size(spec: RunSpec, system: type[System]) -> str:
+    """Say so if a search or the shrinker gave a simulated run another number of nodes than the system has."""
+    if spec.operations is None and spec.environment in (EVEN, USUAL):  # as `run` makes it, on any backend
+        return ""
+    told, least = [], ""
+    for name, role in system.roles.items():
+        count, usual = sum(each.role == name for each in spec.members), role.count * role.groups
+        noun = f"`{name}` node" if len(system.roles) > 1 else "node"
+        if count != usual:
+            told.append(f"{count} {noun}{'s' * (count != 1)} instead of the usual {usual}")
+        if count < usual and role.least == 1:
+            least = " To keep a search from going so low, give the `Role` a `least=`."
+    return f"This run has {' and '.join(told)}.{least}" if told else ""

@@ -167,6 +167,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     if later:
         where += f" The next fault was {later[0].text} at {clock(later[0].began)}."
+    where = " ".join(filter(None, (where, printable(context.get("size", "")))))
     plain = not operations and "notes" not in evidence
     return Witness(
         kind=printable(str(violation.get("kind"))),

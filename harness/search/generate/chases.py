@@ -1,12 +1,17 @@
 """Cases in which a partition follows the node that serves (`faults/chase.py`).
 
 The cluster is small and calm, since a chase needs a successor to serve within a second. Many impatient
-clients keep asking both sides of the cut.
+clients keep asking both sides of the cut. Each case has one of three themes, whose ingredients would seldom
+meet if each were drawn by itself:
+
+    moves          the cut alone, so that logs diverge and each new leader has to choose among them
+    late answers   old answers reach the deposed leader, whose clock is slow, after its successor has served
+    members        members are removed on either side, and low thresholds make snapshots replace their logs
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
@@ -22,15 +27,48 @@ if TYPE_CHECKING:
     from .space import Space
 
 MILLISECOND = SECOND // 1000
+PERIOD = 3
+"""One seed in so many has a chase, beside its usual case. So each seed keeps the case that it had."""
 PATIENCE = (0.3, 0.5)
 """How long a cut waits for a successor, as a share of the system's time to recover."""
-MOVES = (2.1, 3.8)
-"""The length of a case, in such waits. Most moves come sooner."""
 REFUSED_REMOVAL_SECONDS = 0.05
 
 
-def can_chase(space: Space) -> bool:
-    """Return whether a space has such cases. A Python program's timeouts are too long for them."""
+class Theme(NamedTuple):
+    """The choices of a kind of chase. One value is drawn from each tuple, or between two bounds."""
+
+    weight: float
+    sizes: tuple[int, ...]
+    lengths: tuple[float, float]
+    """In waits for a successor. Most moves come sooner."""
+    rates: tuple[float, float]
+    majority: tuple[float, ...]
+    heal: tuple[float, ...]
+    held: tuple[float, ...] = (0.0,)
+    removals: float = 0.0
+    restarts: tuple[float, ...] = (0.0, 0.0, 0.5)
+    small_settings: float = 0.7
+
+
+MOVES = Theme(1.0, (3, 3, 3, 5), (2.0, 3.5), (20.0, 70.0), (0.0, 0.2, 0.5), (0.0, 0.0, 0.4), (0.0, 0.0, 0.3))
+LATE_ANSWERS = Theme(1.0, (3,), (1.5, 2.5), (60.0, 150.0), (0.0,), (0.4, 1.0), (1.0,), restarts=(0.0,))
+# Two removals can split four nodes into two majorities.
+MEMBERS = Theme(
+    2.0,
+    (4, 4, 4, 5),
+    (2.0, 3.5),
+    (20.0, 50.0),
+    (0.0, 0.2, 0.5),
+    (0.4, 0.8, 1.0),
+    removals=0.8,
+    small_settings=1.0,
+)
+
+
+def has_chase(space: Space, seed: int) -> bool:
+    """Return whether a seed has such a case. A Python program's timeouts are too long for one."""
+    if seed % PERIOD != PERIOD - 1:
+        return False
     is_divisible = sum(max(sizes) for sizes in space.sizes().values()) > 1
     return "partition" in space.faults and is_divisible and not (space.has_python_programs or space.aimed)
 
@@ -38,18 +76,19 @@ def can_chase(space: Space) -> bool:
 def draw_chase(space: Space, seed: int) -> RunSpec:
     """Return the case of a seed."""
     these, system = draws(seed, "chase"), space.described
-    changes_members = "membership" in space.faults and these.sometimes(0.5)
-    # Two removals can split four nodes into two majorities.
-    wanted = these.choice([4, 4, 5] if changes_members else [3, 3, 3, 5])
+    themes = (MOVES, LATE_ANSWERS, *[MEMBERS] * ("membership" in space.faults))
+    theme = these.weighted([(each, each.weight) for each in themes])
+    wanted = these.choice(theme.sizes)
     sizes = {role: min(each, key=lambda size: abs(size - wanted)) for role, each in space.sizes().items()}
-    workload = these.choice(sorted(space.workloads))
+    # The first workload is usually the simplest, whose histories are the cheapest to check.
+    workload = next(iter(space.workloads)) if these.sometimes(0.6) else these.choice(sorted(space.workloads))
     options = space.workloads[workload].options
     # With one key, each side's operations conflict with the other's.
     narrow = {"keys": 1} if type(options.get("keys")) is int and these.sometimes(0.7) else {}
     short_lived = {"lifetime": 6} if type(options.get("lifetime")) is int else {}
     patience = round(these.uniform(*PATIENCE) * system.recovery, 3)
-    duration = round(patience * these.uniform(*MOVES), 3)
-    faults = _faults(space, these, patience, duration, changes_members=changes_members)
+    duration = round(patience * these.uniform(*theme.lengths), 3)
+    faults = _faults(space, these, theme, patience, duration)
     most_rate = space.workloads[workload].most_operations / duration
     return RunSpec(
         system=space.system,
@@ -61,25 +100,29 @@ def draw_chase(space: Space, seed: int) -> RunSpec:
         seed=seed,
         plan=Plan(these.getrandbits(32), duration, 0.3, faults),
         probes=False,
-        settings={**(smallest_settings(space, these) if these.sometimes(0.7) else {}), **space.settings},
+        settings={
+            **(smallest_settings(space, these) if these.sometimes(theme.small_settings) else {}),
+            **space.settings,
+        },
         patience=PATIENCE_FACTOR * system.recovery,
         concurrency=these.choice([6, 9, 12]),
-        rate=round(min(these.spread(22.0, 66.0), most_rate), 2),
+        rate=round(min(these.spread(*theme.rates), most_rate), 2),
         operation_timeout=round(these.spread(0.1, 0.5), 3),
         environment=Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND)),
     )
 
 
 def _faults(
-    space: Space, these: Draws, patience: float, until: float, *, changes_members: bool
+    space: Space, these: Draws, theme: Theme, patience: float, until: float
 ) -> tuple[PlannedFault, ...]:
     """Draw the chase, and which companions it has."""
     how = {
-        "majority": these.choice([0.0, 0.2, 0.6]),
-        "heal": these.choice([0.0, 0.4, 0.8]),
-        "early": these.choice([0.0, 0.0, 0.8]),
+        "majority": these.choice(theme.majority),
+        "heal": these.choice(theme.heal),
+        "early": these.choice([0.0, 0.0, 0.0, 0.8]),
     }
-    holds = {"hold": True} if these.sometimes(0.15) else {}
+    held = these.choice(theme.held)
+    holds = {"hold": True} if not held and these.sometimes(0.2) else {}
     when = Trigger(SERVED, how, until=until)
     faults = [PlannedFault("chase", "partition", patience, when=when, parameters=holds)]
 
@@ -89,9 +132,9 @@ def _faults(
             name = "held" if fault == "partition" else fault
             faults.append(PlannedFault(name, fault, lasts, when=when, parameters=parameters))
 
-    accompany("partition", 0.0 if holds else these.choice([0.0, 0.3, 0.9]), hold=True)
-    accompany("membership", 0.7 * changes_members, REFUSED_REMOVAL_SECONDS)
-    accompany("power-cut" if "power-cut" in space.faults else "kill", these.choice([0.0, 0.0, 0.5]))
+    accompany("partition", held, hold=True)
+    accompany("membership", theme.removals, REFUSED_REMOVAL_SECONDS)
+    accompany("power-cut" if "power-cut" in space.faults else "kill", these.choice(theme.restarts))
     if bound := space.described.clock_bound:  # the deposed leader is the last to notice
-        accompany("clock-skew", these.choice([0.0, 1.0]), drift=-bound)
+        accompany("clock-skew", 1.0 if held else these.choice([0.0, 1.0]), drift=-bound)
     return tuple(faults)
