@@ -3,11 +3,12 @@
     python benchmarks/search_times.py [BUG...] [--seconds 120] [--tries 1] [--release PYTHON]
     python benchmarks/search_times.py --mutants SYSTEM... [--sample 8]
 
-A BUG is a file of new_bugs/ or held_out_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for all of those. The
-default is all of held_out_bugs/. Each is searched on one core, and the pilot runs are not counted.
-`--release` names the interpreter of another installation, whose search is measured beside this one's.
+A BUG is a file of held_out_bugs/, studied_bugs/ or new_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for
+all of those. The default is all of held_out_bugs/. Each is searched on one core, and the pilot runs are not
+counted. `--release` names the interpreter of another installation, whose search is measured beside this
+one's.
 
-The search was not tuned on held_out_bugs/. Once it is, they measure nothing.
+The search was not tuned on held_out_bugs/. Once it is, they measure nothing, and move to studied_bugs/.
 """
 
 from __future__ import annotations

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ..faults.plan import MOVED, SERVED
 from ..judging.remarks.disk_faults import describe_point
 from ..judging.remarks.node_events import not_covered
 from ..search.real.shrink_run import ShrinkStep, size_of
@@ -214,6 +215,9 @@ def _fault(fault: Mapping[str, Any]) -> str:
     moment = f"at {when['effect']}" if when else f"at {fault['at']:g} s"
     if when and "follows" in when.get("where", ()):
         moment = describe_point(when["effect"], when["where"])
+    if when and when["effect"] in (SERVED, MOVED):
+        moves = "following the serving node" if when["effect"] == SERVED else "at some of its moves"
+        return f"  from {when['after']:g} s to {when['until']:g} s, {moves}: {fault['fault']}"
     line = f"  {moment}, for {fault['for']:g} s: {fault['fault']}"
     return f"{line} ({details})" if details else line
 

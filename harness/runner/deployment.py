@@ -186,7 +186,7 @@ class Roles(SteppedNodes):
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
         role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
         for entry in spec.plan.faults:
-            if entry.when is not None and not entry.when.on_disk:
+            if entry.when is not None and not (entry.when.on_disk or entry.when.is_of_chase):
                 raise UsageError(
                     f"{entry.id}: a trigger (`when`) can't see what {system.name} sends; use `at`, or wait "
                     "for a call on its disk, such as `fsync *.log`."

@@ -130,7 +130,7 @@ def _disk(fields: Any) -> str:
 
 def fault_in_words(span: Span, nodes: Sequence[str]) -> str:
     """Describe the actions of a fault that are not shown as node events, or return ""."""
-    actions = [each for each in span.actions if each.get("action") not in NODE_ACTIONS]
+    actions = [each for each in span.actions if each.get("action") not in (*NODE_ACTIONS, "LinkCounters")]
     return "; ".join(_does(action, nodes) for action in actions)
 
 

@@ -22,6 +22,7 @@ from ...faults.crash_points import as_series
 from ...faults.plan import Plan, PlannedFault
 from ...faults.random_plan import PACED_GAP, QUIET_START_SECONDS, SLACK_GAP
 from ...faults.targets import split_aim
+from ...runner.pacing import delayed
 from ...spec.members import as_typed
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ class Episode:
     @property
     def seconds(self) -> float:
         """The time until its last fault ends."""
-        return max(each.instant + each.lasts for each in self.faults)
+        return max(each.planned_end for each in self.faults)
 
 
 @dataclass(frozen=True)
@@ -96,10 +97,9 @@ class Case:
             for each in episode.faults:
                 name = space.faults[each.fault].name
                 numbers[name] += 1
-                at = round(start + each.instant, 3)
-                entry = structs.replace(each, id=f"{name}-{numbers[name]}", at=at)
+                entry = structs.replace(delayed(each, start), id=f"{name}-{numbers[name]}")
                 if episode.at_crash_points and each is episode.faults[0]:
-                    until = round(at + each.lasts, 3)
+                    until = round(entry.instant + each.lasts, 3)
                     entry = as_series(entry, space.faults[each.fault], cluster, until, episode.points)
                 faults.append(structs.replace(entry, fault=split_aim(entry.fault)[0]))
             end = start + episode.seconds

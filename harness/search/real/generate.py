@@ -32,6 +32,7 @@ from ...faults.kinds.process import Kill, Pause, PowerCut
 from ...faults.kinds.upgrade import Upgrade
 from ...faults.plan import PlannedFault
 from .cases import Case, Episode
+from .chases import CHASE, chase
 from .points import Points
 
 if TYPE_CHECKING:
@@ -57,6 +58,8 @@ SHORT_FAULTS_UNIT_SECONDS = 5.0
 CASE_LENGTH = 4.0
 """Target length of a case, in recovery times. A cluster's start is paid once for all its episodes."""
 MOST_EPISODES = 10
+CHASE_PERIOD = 3
+"""Of so many cases, the second ends in a chase."""
 OPENING_SECONDS = 10.0
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
 """This share of the cases begins with a series at crash points that were never hit, while there are any."""
@@ -132,7 +135,15 @@ class CaseGenerator:
             case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, left)))
             if not self._addable(case) or sum(each.seconds for each in case.episodes) >= enough:
                 break
-        return case
+        return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
+
+    def _with_chase(self, case: Case, seconds: float) -> Case:
+        """Add a partition that follows the serving node to some cases, beside the episodes that they have."""
+        cluster = self._space.rooms[case.nodes][0].cluster
+        self._tried[CHASE,] += 1
+        is_due = self._tried[CHASE,] % CHASE_PERIOD == 2 and len(cluster.members) >= 3
+        episode = chase(self._space, Random(f"chase/{case.seed}")) if is_due else None
+        return _arranged(case, (*case.episodes, episode)) if episode and episode.seconds <= seconds else case
 
     def try_again(self, case: Case) -> None:
         """Take back what a case has tried, because its run decided nothing."""
@@ -160,7 +171,9 @@ class CaseGenerator:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
         random, case = self._random, replace(parent, seed=next(self._seeds), episodes=())
         fitting = [
-            each for each in parent.episodes if each.seconds <= seconds and each.length != SKIPPED_OUTAGE
+            each
+            for each in parent.episodes
+            if each.seconds <= seconds and each.length not in (SKIPPED_OUTAGE, CHASE)
         ]
         if not fitting or (parent.is_heavy and not may_be_heavy):
             return self.fresh(seconds, may_be_heavy=may_be_heavy)

@@ -1,4 +1,4 @@
-"""The bugs in `benchmarks/held_out_bugs` are real: each has a schedule that only the correct system passes.
+"""The bugs in `benchmarks/studied_bugs` are real: each has a schedule that only the correct system passes.
 
 Each schedule has the name of its bug's file, whose docstring describes it.
 """
@@ -10,7 +10,7 @@ import pytest
 from all_nodes import AllNodes
 from scripted_cluster import ScriptedCluster, nothing
 
-FOLDER = Path(__file__).parents[2] / "benchmarks" / "held_out_bugs"
+FOLDER = Path(__file__).parents[2] / "benchmarks" / "studied_bugs"
 
 
 def led_by_n1(system, servers, **settings):

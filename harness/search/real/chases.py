@@ -1,0 +1,46 @@
+"""The episode of a real search in which a partition follows the serving node (`faults/chase.py`).
+
+It has fewer companions than a simulated chase. A real run needs each fault to be seen to take effect, and a
+stranded leader never confirms the removal of a member.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...errors import UsageError
+from ...faults.base import check_usable
+from ...faults.kinds.partition import Partition
+from ...faults.plan import MOVED, SERVED, PlannedFault, Trigger
+from .cases import Episode
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from .space import Space
+
+CHASE = "chase"
+WAITS = 3
+"""A chase lasts for so many of the system's recovery times. Most moves come far sooner."""
+MAX_WAIT_SECONDS = 10.0
+
+
+def chase(space: Space, random: Random) -> Episode | None:
+    """Return the episode, or None if the search has no partitions."""
+    if Partition.name not in space.faults:
+        return None
+    wait = min(space.system.recovery, MAX_WAIT_SECONDS)
+    how = {"majority": random.choice([0.0, 0.2]), "heal": random.choice([0.0, 0.4])}
+    faults = [PlannedFault("", Partition.name, wait, when=Trigger(SERVED, how, until=WAITS * wait))]
+    if _can_hold(space) and random.random() < 0.5:
+        when = Trigger(MOVED, {"share": 0.5}, until=WAITS * wait)
+        faults.append(PlannedFault("", Partition.name, wait, when=when, parameters={"hold": True}))
+    return Episode(tuple(faults), CHASE)
+
+
+def _can_hold(space: Space) -> bool:
+    try:
+        check_usable(Partition.name, Partition(hold=True), str(space.fixed.on), space.system)
+    except UsageError:
+        return False
+    return True
