@@ -14,7 +14,8 @@ from .. import levels
 from ..evidence import described
 from .cores import MAX_STEPS, GroupCheck, Refuted
 from .names import ANOMALIES, in_words
-from .rules import RULES
+from .rules import RULES, Order
+from .sessions import JoinedKeys, parts_in_conflict
 from .statements import WRITES, group_of
 
 if TYPE_CHECKING:
@@ -62,11 +63,11 @@ def check_predicates(
 def _decide(
     groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, Any], budget: Budget
 ) -> CheckResult:
-    orders: list[Commit] = []
+    by_part: dict[int, list[Commit]] = {}
     violations: list[Violation] = []
     undecided: list[str] = []
     try:
-        for key, group in groups:
+        for part, (key, group) in enumerate(groups):
             found = GroupCheck(group, RULES[level], budget).decide(
                 MAX_STEPS if len(undecided) < MAX_UNDECIDED else 0
             )
@@ -82,10 +83,17 @@ def _decide(
                 if len(violations) == MAX_VIOLATIONS:
                     break
             else:
-                orders += found
+                by_part[part] = found
+        if RULES[level].order is Order.SESSION and len(by_part) == len(groups) > 1:
+            match _keep_sessions(groups, by_part, level, budget):
+                case Violation() as violation:
+                    violations.append(violation)
+                case str(reason):
+                    undecided.append(reason)
     except BudgetExceeded as exceeded:
         undecided.insert(0, f"The history was not decided: {exceeded} was reached.")
     claim = {**claim, "consistency": level}
+    orders = [commit for order in by_part.values() for commit in order]
     if violations:
         proof = {"kind": "no-execution", **claim, "transactions": violations[0].evidence["core"]}
         reason = f"{violations[0].summary} That rules out {level}."
@@ -102,6 +110,33 @@ def _decide(
     return CheckResult(
         level, True, METHOD, reason, certificate={"kind": "execution", **claim, "commits": steps}
     )
+
+
+def _keep_sessions(
+    groups: Sequence[tuple[Any, Group]], orders: dict[int, list[Commit]], level: str, budget: Budget
+) -> Violation | str | None:
+    """Change the keys' orders until they keep each session together.
+
+    Returns:
+        None if that succeeded, the violation if it is impossible, or why it was not decided.
+    """
+    joined_with = {part: {part} for part in orders}
+    while conflict := parts_in_conflict(orders):
+        budget.charge(sum(map(len, orders.values())))
+        parts = set().union(*(joined_with[part] for part in conflict))
+        joined_with.update(dict.fromkeys(parts, parts))
+        joined = JoinedKeys({part: groups[part] for part in sorted(parts)})
+        found = GroupCheck(joined.group, RULES[level], budget).decide()
+        if found is None:
+            return (
+                f"Each key alone satisfies {level}, but clients work on several keys, and no order of"
+                f" {len(joined.group.transactions):,} transactions on {len(parts)} keys was found that keeps"
+                " each client's own. Check a level without sessions, or a shorter history."
+            )
+        if isinstance(found, Refuted):
+            return _violation(joined.group, found, None, level)
+        orders.update(joined.split(found))
+    return None
 
 
 def _untested(order: Sequence[Commit]) -> str:

@@ -153,16 +153,19 @@ def _completion(transaction: Transaction) -> tuple[float, int]:
 def _predecessors(members: Sequence[Transaction], order: Order) -> list[int]:
     """Return for each member those that must commit before it. They are sorted by `_completion`."""
     masks, sessions = [0] * len(members), defaultdict[int, int](int)
-    completed = 0
+    completed, parts = 0, defaultdict[int, int](int)
     for place in sorted(range(len(members)), key=lambda place: members[place].operation.invoke):
         operation = members[place].operation
         while _completion(members[completed])[0] < operation.invoke:
             sessions[members[completed].operation.process] |= 1 << completed
+            parts[members[completed].part] |= 1 << completed
             completed += 1
-        if order is Order.REAL_TIME or members[place].is_final:
+        if order is Order.REAL_TIME:
             masks[place] = (1 << completed) - 1
         elif order is Order.SESSION:
             masks[place] = sessions[operation.process]
+        if members[place].is_final:
+            masks[place] |= parts[members[place].part]
     return masks
 
 

@@ -53,10 +53,12 @@ class Transaction(NamedTuple):
     statements: Sequence[Statement]
     committed: bool
     may_write: bool
+    part: int = 0
+    """Which of several joined keys it is on (see `sessions.py`)."""
 
     @property
     def is_final(self) -> bool:
-        """Whether it read the rows after the test, so that it must see all that had completed."""
+        """Whether it read the rows after the test, so that it must see all that had completed on its key."""
         return self.operation.f == FINAL_READ
 
 

@@ -10,12 +10,14 @@ from versions that the level lets it see:
     read-uncommitted    also any that another operation may have written
 
 An `execution` gives the order. For a `no-execution` every order of the named transactions is tried, and they
-may see the writes of all others at any time.
+may see the writes of all others at any time. Each key has an order of its own; under a level with sessions,
+those orders and the clients' own must together have no cycle.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from graphlib import CycleError, TopologicalSorter
 from itertools import product
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -41,6 +43,8 @@ LEVELS = {
 """What each level lets a transaction see, and which order it keeps."""
 
 _Writes: TypeAlias = tuple[tuple[str, Any], ...]
+_Order: TypeAlias = "tuple[tuple[Operation, int, _Writes], ...]"
+"""The transactions of one key as they commit, each with its snapshot and its writes."""
 _OF_ONE_ROW = ("r", "w", "insert", "delete")
 
 
@@ -53,6 +57,7 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
     groups = _groups(certificate, history, budget)
     unplaced = {position: group for group in groups for position in group.transactions}
     order = entries(certificate, "commits")
+    orders: dict[_Group, list[tuple[Operation, int, _Writes]]] = defaultdict(list)
     for step in order:
         match step:
             case [int(position), int(snapshot), list(writes)] if position in unplaced:
@@ -67,6 +72,9 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
         if written is None:
             raise RejectedError(f"Transaction {position} doesn't get its results at its place in the order.")
         group.commit(operation, written)
+        orders[group].append((operation, snapshot, written))
+    if _has_sessions(certificate) and not _keep_sessions([tuple(each) for each in orders.values()], budget):
+        raise RejectedError("The orders of the keys together contradict a client's own order.")
     for position, group in unplaced.items():
         if group.transactions[position].status == "ok":
             raise RejectedError(f"Transaction {position} committed, but is not in the order.")
@@ -81,16 +89,55 @@ def verify_no_execution(certificate: Mapping[str, Any], history: History, budget
         RejectedError: they do in one.
     """
     named = set(positions(certificate, "transactions"))
-    group = next(
-        (each for each in _groups(certificate, history, budget) if named <= each.transactions.keys()), None
-    )
-    if group is None or not named:
-        raise RejectedError("The certificate must name transactions on one key that may have committed.")
-    group.restrict(named)
-    if group.has_order(frozenset(named), set()):
+    groups = [each for each in _groups(certificate, history, budget) if named & each.transactions.keys()]
+    if not named or named - {position for each in groups for position in each.transactions}:
+        raise RejectedError("The certificate must name transactions that may have committed.")
+    if len(groups) > 1 and not _has_sessions(certificate):
+        raise RejectedError("The certificate must name transactions on one key.")
+    for group in groups:
+        group.restrict(named & group.transactions.keys())
+    if len(groups) == 1:
+        is_possible = groups[0].has_order(frozenset(named), set())
+    else:
+        every = product(*(list(each.orders(frozenset(each.transactions))) for each in groups))
+        is_possible = any(_keep_sessions(orders, budget) for orders in every)
+    if is_possible:
         raise RejectedError("These transactions have an order in which each gets its results.")
     reason = f"No order of {plural(len(named), 'transaction')} has {certificate['consistency']}."
     return Verification(holds=True, reason=reason, checked=len(named))
+
+
+def _has_sessions(certificate: Mapping[str, Any]) -> bool:
+    return LEVELS[certificate["consistency"]][1] == "session"
+
+
+def _keep_sessions(orders: Sequence[_Order], budget: Budget) -> bool:
+    """Return whether the snapshots and commits have one order that keeps each key's and each client's."""
+    after: dict[Hashable, list[Hashable]] = defaultdict(list)
+    for key, order in enumerate(orders):
+        commits = 0
+        for place, (operation, snapshot, writes) in enumerate(order):
+            budget.spend()
+            begin, end = ("begin", operation.invoke), ("end", operation.invoke)
+            after[end] += [begin, *(("end", each.invoke) for each, _, _ in order[max(0, place - 1) : place])]
+            # A state of the key begins after the commit that makes it, and ends before the next.
+            after[begin].append(("state begins", key, snapshot))
+            after["state ends", key, snapshot].append(begin)
+            if writes:
+                after[end].append(("state ends", key, commits))
+                commits += 1
+                after["state begins", key, commits].append(end)
+    last: dict[int, int] = {}
+    for operation in sorted((each for order in orders for each, _, _ in order), key=lambda each: each.invoke):
+        if operation.process in last:
+            after["begin", operation.invoke].append(("end", last[operation.process]))
+        if operation.status == "ok":
+            last[operation.process] = operation.invoke
+    try:
+        TopologicalSorter(after).prepare()
+    except CycleError:
+        return False
+    return True
 
 
 def _groups(certificate: Mapping[str, Any], history: History, budget: Budget) -> list[_Group]:
@@ -245,11 +292,27 @@ class _Group:
                 self.commit(operation, writes)
                 if self.has_order(left - {operation.invoke}, dead_ends):
                     return True
-                self._commits -= bool(writes)
-                del self._placed[operation.invoke]
-                for row in dict(writes):
-                    self._versions[row] = [each for each in self._versions[row] if each[0] <= self._commits]
+                self._undo(operation, writes)
         return False
+
+    def orders(self, left: frozenset[int]) -> Iterator[_Order]:
+        """Yield every order in which the committed ones of the transactions that are left can follow."""
+        if all(self.transactions[each].status != "ok" for each in left):
+            yield ()
+            return
+        for operation in map(self.transactions.__getitem__, left):
+            for snapshot in self.snapshots(operation):
+                for writes in self.executions(operation, snapshot):
+                    self.commit(operation, writes)
+                    for rest in self.orders(left - {operation.invoke}):
+                        yield ((operation, snapshot, writes), *rest)
+                    self._undo(operation, writes)
+
+    def _undo(self, operation: Operation, writes: _Writes) -> None:
+        self._commits -= bool(writes)
+        del self._placed[operation.invoke]
+        for row in dict(writes):
+            self._versions[row] = [each for each in self._versions[row] if each[0] <= self._commits]
 
     def executions(self, operation: Operation, snapshot: int) -> set[_Writes]:
         """Return the writes of each way in which a transaction gets its results."""

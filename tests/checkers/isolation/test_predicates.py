@@ -228,3 +228,55 @@ def test_a_damaged_certificate_is_rejected(field, value):
     lines = TEXTBOOK["G2"]
     proof = splitbrain.check(lines, consistency="snapshot-isolation").certificate
     assert verify({**proof, field: value}, build_history(lines)).holds is False
+
+
+def on_two_keys(random):
+    """Return a history of clients that read stale rows, with the field `key`, and the same without it."""
+    keyed, plain, states = [], [], {"A": [{}], "B": [{}]}
+    for value in range(1, random.randint(4, 7)):
+        process, key = random.randrange(2), random.choice("AB")
+        row = {"A": 1, "B": 2}[key]
+        if random.random() < 0.45:
+            actions = [["w", row, value]]
+            states[key].append({row: value})
+        else:
+            actions = [["rp", ["keys", [row]], list(map(list, random.choice(states[key][-2:]).items()))]]
+        for kind in ("invoke", "ok"):
+            plain.append({"process": process, "type": kind, "f": "txn", "value": actions})
+            keyed.append({**plain[-1], "key": key})
+    return build_history(keyed), build_history(plain, keyed="no")
+
+
+@pytest.mark.parametrize("count", [60, pytest.param(1_500, marks=pytest.mark.slow)])
+def test_keys_change_no_verdict_of_any_level(count):
+    for seed in range(count):
+        keyed, plain = on_two_keys(Random(seed))
+        for level in (each for each in oracle.LEVELS if "strong" in each):
+            result, truth = (
+                check_history(each, ClosedPredicate, consistency=level) for each in (keyed, plain)
+            )
+            assert result.valid == truth.valid, (seed, level)
+            assert result.certificate is None or verify(result.certificate, keyed).holds is True, (
+                seed,
+                level,
+            )
+            if result.valid is True:
+                everyone = [position for position, _, _ in result.certificate["commits"]]
+                forged = {**result.certificate, "kind": "no-execution", "transactions": everyone}
+                assert verify(forged, keyed).holds is False, (seed, level)
+
+
+def test_a_session_binds_the_orders_of_different_keys():
+    steps = [(0, "A", ["insert", "x", 1]), (1, "B", ["insert", "y", 1])]
+    steps += [(0, "B", ["rp", True, {}]), (1, "A", ["rp", True, {}])]
+    lines = [
+        {"process": process, "type": kind, "f": "txn", "key": key, "value": [action]}
+        for process, key, action in steps
+        for kind in ("invoke", "ok")
+    ]
+    verdict = splitbrain.check(lines, consistency="strong-session-serializable")
+    assert verdict.violations[0].evidence["anomaly"] == "session-order"
+    assert splitbrain.verify(verdict.certificate, lines).holds is True
+    each_alone = splitbrain.check(lines, consistency="serializable").certificate
+    forged = {**each_alone, "consistency": "strong-session-serializable"}
+    assert "client's own order" in splitbrain.verify(forged, lines).reason
