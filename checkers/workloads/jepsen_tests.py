@@ -1,7 +1,8 @@
 """The checkers of the tests in `models/jepsen_tests.py`.
 
 Each gives the verdict of the suite's own checker. What that one lets pass although a user would want to know,
-the summary mentions. One thing is stricter: `comments` also rejects a value that no write explains.
+the summary mentions. Two things are stricter: `comments` and `monotonic-rows` reject a value that no write
+explains, and in `monotonic-keys` a count that has become null has fallen.
 """
 
 from __future__ import annotations
@@ -10,13 +11,16 @@ from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import replace
 from itertools import groupby, pairwise
+from math import inf
 from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories.returned_stamps import ranks
 
 from ..values import show
 from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from splitbrain.histories.history import Operation
 
@@ -153,8 +157,9 @@ def check_strong_reads(subject: Subject) -> Report:
 
 
 def check_monotonic_rows(subject: Subject) -> Report:
-    """In the order of time stamps the values rise, and none that was acknowledged is missing."""
+    """The values rise with the time stamps. No acknowledged one is missing, and no failed one is there."""
     adds, reads, anomalies = _ok(subject, "add"), _ok(subject, "read"), []
+    rank = ranks(row["sts"] for read in reads for row in read.result)
     for read in reads:
         subject.budget.charge(len(adds))
         for before, after in pairwise(read.result):
@@ -165,6 +170,15 @@ def check_monotonic_rows(subject: Subject) -> Report:
                     f" after the value {before['val']} at {show(before['sts'])}"
                 )
                 anomalies.append(Anomaly(name, sentence, read, [replace(read, result=[before, after])]))
+            elif rank[str(before["sts"])] > rank[str(after["sts"])]:
+                sentence = (
+                    f"{named(read)} has the time stamp {show(after['sts'])} at the value {after['val']},"
+                    f" after the later time stamp {show(before['sts'])} at the value {before['val']}"
+                )
+                anomalies.append(
+                    Anomaly("non-monotonic", sentence, read, [replace(read, result=[before, after])])
+                )
+        anomalies += _revived_rows(subject, read, {add.result["val"] for add in adds})
         values = {row["val"] for row in read.result}
         lost = [add for add in adds if end_of(add) < read.invoke and add.result["val"] not in values]
         if lost:
@@ -176,17 +190,39 @@ def check_monotonic_rows(subject: Subject) -> Report:
     return Report(anomalies, summary, _unless(rows, "no read returned a row"))
 
 
+def _revived_rows(subject: Subject, read: Operation, acknowledged: set[int]) -> Iterator[Anomaly]:
+    """Yield the anomaly of a read with more unacknowledged rows than adds of unknown outcome.
+
+    Jepsen's client logs no row for an add that failed, so the rows are counted. Those below the first
+    acknowledged one may have been there before the test.
+    """
+    first = min(acknowledged, default=inf)
+    strange = sorted({row["val"] for row in read.result if row["val"] > first} - acknowledged)
+    if not strange:
+        return
+    subject.budget.charge(len(subject.operations))
+    begun = [each for each in subject.operations if each.f == "add" and each.invoke < end_of(read)]
+    unknown = sum(each.status == "info" for each in begun)
+    if len(strange) > unknown:
+        failed = [each for each in begun if each.status == "fail"]
+        sentence = (
+            f"{named(read)} has {some_of(strange)}, which no add acknowledged;"
+            f" {counted(len(failed), 'add')} had failed, and the outcome of {unknown} is unknown"
+        )
+        yield Anomaly("dirty-read" if failed else "garbage-read", sentence, read, [*failed[-1:], read])
+
+
 def check_monotonic_keys(subject: Subject) -> Report:
     """The operations have an order that keeps real time, and in which no key's count falls."""
     operations = _ok(subject, *INCREMENTS, "read")
-    counts = {each.index: {k: n for k, n in each.result.items() if n is not None} for each in operations}
+    counts = {each.index: _counts(each) for each in operations}
     anomalies = []
     if cycle := _cycle_of_counts(subject, operations, counts):
         steps = [
             f"{named(first)} had returned before {named(second)} began"
             if key is None
-            else f"{named(first)} saw {counts[first.index][key]} on key {key} where {named(second)} saw"
-            f" {counts[second.index][key]}"
+            else f"{named(first)} saw {show(first.result[key])} on key {key} where {named(second)} saw"
+            f" {show(second.result[key])}"
             for first, second, key in cycle
         ]
         shown = [first for first, _, _ in cycle]
@@ -203,8 +239,14 @@ def check_monotonic_keys(subject: Subject) -> Report:
     return Report(anomalies, summary, _unless(len(seen) > len(dict(seen)), "no key was seen with two counts"))
 
 
+def _counts(operation: Operation) -> dict[str, float]:
+    """Return the counts that an operation saw. A read of null found no row, which precedes every count."""
+    found = operation.result.items()
+    return {key: -inf if n is None else n for key, n in found if n is not None or operation.f == "read"}
+
+
 def _cycle_of_counts(
-    subject: Subject, operations: Sequence[Operation], counts: dict[int, dict[str, int]]
+    subject: Subject, operations: Sequence[Operation], counts: dict[int, dict[str, float]]
 ) -> list[tuple[Operation, Operation, str | None]]:
     """Return operations that must each precede the next, with the key that says so, or None for real time.
 
@@ -249,14 +291,17 @@ def _cycle_of_counts(
 def check_monotonic_reads(subject: Subject) -> Report:
     """No client sees the count or the time stamp fall, and the count rises with the time stamps."""
     seen = [each for each in _ok(subject, *INCREMENTS, "read", "read-at") if each.result is not None]
+    stamped = [each for each in seen if isinstance(each.result, list)]
+    rank = ranks(each.result[0] for each in stamped)
+    times = {each.index: rank[each.result[0]] for each in stamped}
     by_client = sorted((each for each in seen if each.f != "read-at"), key=lambda each: each.process)
     falls = [
         (before, after)
         for before, after in pairwise(by_client)
         if before.process == after.process
-        and (_count(before) > _count(after) or "" < _stamp(after) < _stamp(before))
+        and (_count(before) > _count(after) or times.get(after.index, inf) < times.get(before.index, -inf))
     ]
-    falls += _falls_over_time(each for each in seen if each.f != "read" and _stamp(each))
+    falls += _falls_over_time((each for each in stamped if each.f != "read"), lambda each: times[each.index])
     anomalies = [
         Anomaly(
             "non-monotonic",
@@ -279,14 +324,12 @@ def _count(operation: Operation) -> int:
     return count
 
 
-def _stamp(operation: Operation) -> str:
-    return str(operation.result[0]) if isinstance(operation.result, list) else ""
-
-
-def _falls_over_time(operations: Iterable[Operation]) -> Iterator[tuple[Operation, Operation]]:
+def _falls_over_time(
+    operations: Iterable[Operation], time: Callable[[Operation], int]
+) -> Iterator[tuple[Operation, Operation]]:
     """Yield the pairs in which the one with the earlier time stamp has the higher count."""
     highest: list[Operation] = []
-    for _, group in groupby(sorted(operations, key=_stamp), key=_stamp):
+    for _, group in groupby(sorted(operations, key=time), key=time):
         at_once = list(group)
         yield from ((high, each) for high in highest for each in at_once if _count(high) > _count(each))
         highest = [max([*highest, *at_once], key=_count)]

@@ -7,6 +7,8 @@ from collections import defaultdict
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.histories.returned_stamps import ranks
+
 from ..models.steps import identity
 from .rules import UNTESTED, end, origin, shaped
 
@@ -103,15 +105,31 @@ def strong_reads(facts: Facts) -> Iterator[Found]:
 
 
 def monotonic_rows(facts: Facts) -> Iterator[Found]:
-    """The values in a read rise, and include those of the adds that had completed."""
+    """The values in a read rise, and its time stamps don't fall.
+
+    It has the rows of the adds that had completed. Above the first acknowledged row, each other row needs an
+    add of unknown outcome.
+    """
 
     def value(operation: Operation, row: Any) -> int:
         number: int = shaped(operation, shaped(operation, row, dict).get("val"), int)
         return number
 
-    tested = False
+    tested, added = False, {value(add, add.result) for add in facts.ok("add")}
+    rank = ranks(
+        shaped(read, row, dict).get("sts")
+        for read in facts.ok("read")
+        for row in shaped(read, read.result, list)
+    )
     for read in facts.ok("read"):
-        values = [value(read, row) for row in shaped(read, read.result, list)]
+        values = [value(read, row) for row in read.result]
+        times = [rank[str(row.get("sts"))] for row in read.result]
+        if times != sorted(times):
+            yield "non-monotonic", read
+        outcomes = [add.status for add in facts.of("add") if add.invoke < end(read)]
+        first = min(added, default=math.inf)
+        if sum(each > first for each in set(values) - added) > outcomes.count("info"):
+            yield "dirty-read" if "fail" in outcomes else "garbage-read", read
         tested |= bool(values)
         for first, second in pairwise(values):
             if first >= second:
@@ -130,11 +148,13 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
     operations = facts.ok("inc", "add", "read")
     counts = {
         each.index: {
-            k: shaped(each, n, int) for k, n in shaped(each, each.result, dict).items() if n is not None
+            k: -math.inf if n is None else shaped(each, n, int)
+            for k, n in shaped(each, each.result, dict).items()
+            if n is not None or each.f == "read"
         }
         for each in operations
     }
-    left: dict[str, dict[int, int]] = defaultdict(dict)
+    left: dict[str, dict[float, int]] = defaultdict(dict)
     for count, key in sorted((count, key) for own in counts.values() for key, count in own.items()):
         left[key][count] = left[key].get(count, 0) + 1
     if all(len(each) < 2 for each in left.values()):
@@ -162,13 +182,14 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
 
 def monotonic_reads(facts: Facts) -> Iterator[Found]:
     """Counts and time stamps never fall for a client, and no later time stamp has a lower count."""
-    last: dict[int, tuple[str, int]] = {}
+    last: dict[int, tuple[int, int]] = {}
     stamped, counts = [], set()
-    for each in facts.ok("inc", "add", "read", "read-at"):
-        if each.result is None:
-            continue
-        is_pair = isinstance(each.result, list) and len(each.result) == 2
-        stamp = shaped(each, each.result[0], str) if is_pair else ""
+    answered = [each for each in facts.ok("inc", "add", "read", "read-at") if each.result is not None]
+    pairs = {each.index: each for each in answered if isinstance(each.result, list) and len(each.result) == 2}
+    rank = ranks(shaped(each, each.result[0], str) for each in pairs.values())
+    for each in answered:
+        is_pair = each.index in pairs
+        stamp = 1 + rank[each.result[0]] if is_pair else 0
         count = shaped(each, each.result[1] if is_pair else each.result, int)
         counts.add(count)
         if each.f != "read-at":

@@ -1,5 +1,6 @@
 """The tests that recur in Jepsen's suites, each as a plain statement of what its suite's checker accepts."""
 
+from datetime import datetime
 from itertools import combinations, count, permutations
 
 from clients import end, play
@@ -12,6 +13,14 @@ MODELS = (
 
 def draw(model, random):
     numbers, held, counts, is_stamped = count(1), [], {"0": 0, "1": 0}, random.random() < 0.5
+
+    as_date = random.random() < 0.5
+
+    def stamp(seconds):
+        """Neither form sorts as text: digits are not padded, and a whole second has no fraction."""
+        seconds = round(seconds * 2) / 2
+        date = f"2026-01-01T00:{int(seconds // 60):02}:{int(seconds % 60):02}{'.5' * bool(seconds % 1)}Z"
+        return date if as_date else f"{seconds:g}"
 
     def request(_client):
         if model == "g2":
@@ -37,7 +46,7 @@ def draw(model, random):
             held.append({"val": len(held), "sts": seconds} if f == "add" else value)
             counts[value if f == "inc" and value else "0"] += 1
         if model == "monotonic-reads":
-            return [f"{seconds:09.3f}", len(held)] if is_stamped else len(held) if f == "read" else None
+            return [stamp(seconds), len(held)] if is_stamped else len(held) if f == "read" else None
         if model == "monotonic-keys":
             return dict(counts) if f == "read" else {value: counts[value]}
         if f != "read" or model == "strong-read":
@@ -45,17 +54,31 @@ def draw(model, random):
         parts = [value, ["b", "a"] if value in held else [None, random.choice([None, "a"])]]
         return {"sequential-writes": parts, "dirty-reads": (held[-1:] or [-1]) * 2}.get(model, list(held))
 
-    def lie(call, result):
+    def lie(call, result):  # noqa: PLR0911  one for each model
         if model == "monotonic-keys":
-            return {key: each + random.choice([-1, 0, 1]) for key, each in result.items()}
+            return {
+                key: None
+                if call["f"] == "read" and random.random() < 0.2
+                else each + random.choice([-1, 0, 1])
+                for key, each in result.items()
+            }
         if model == "monotonic-reads" and result is not None:
-            return random.choice([[result[0], result[1] - 2], ["0", result[1]]]) if is_stamped else result - 2
+            return (
+                random.choice([[result[0], result[1] - 2], [stamp(0), result[1]]])
+                if is_stamped
+                else result - 2
+            )
         if call["f"] != "read" or model == "strong-read":
             return result
         if model == "sequential-writes":
             return [result[0], [random.choice([None, part]) for part in "ba"]]
         if model == "dirty-reads":
             return [result[0], random.randint(1, 4)]
+        if model == "monotonic-rows" and result and random.random() < 0.4:
+            last = result[-1]
+            return random.choice(
+                [[*result[:-1], {**last, "sts": 0}], [*result, {**last, "val": last["val"] + 20}]]
+            )
         return random.choice([result[1:], result[::-1], result + result[-1:]])
 
     operations = (
@@ -77,7 +100,20 @@ def allows(model, history):
     ok = [each for each in history if each.status == "ok"]
     reads, changes = [each for each in ok if each.f == "read"], [each for each in ok if "read" not in each.f]
     writes = {each.value: each for each in history if each.f == "write"}
+    if model == "monotonic-rows" and _has_revived_row(history, reads, changes):
+        return False
     return globals()[model.replace("-", "_")](ok, reads, changes, writes)
+
+
+def _has_revived_row(history, reads, adds):
+    known = {add.result["val"] for add in adds}
+    for read in reads if known else ():
+        unknown = [
+            each for each in history if (each.f, each.status) == ("add", "info") and each.invoke < end(read)
+        ]
+        if len({row["val"] for row in read.result if row["val"] > min(known)} - known) > len(unknown):
+            return True
+    return False
 
 
 def g2(ok, *_):
@@ -110,6 +146,8 @@ def strong_read(ok, reads, changes, _writes):
 
 
 def monotonic_rows(_ok, reads, changes, _writes):
+    if any(a["sts"] > b["sts"] for read in reads for a, b in combinations(read.result, 2)):
+        return False
     values = {read.invoke: [row["val"] for row in read.result] for read in reads}
     return all(
         own == sorted(set(own)) and all(add.result["val"] in own for add in changes if end(add) < began)
@@ -119,14 +157,24 @@ def monotonic_rows(_ok, reads, changes, _writes):
 
 def monotonic_keys(ok, *_):
     def may_precede(first, second):
-        rises = all(each <= second.result.get(key, each) for key, each in first.result.items())
+        before, after = (
+            {key: -9 if n is None else n for key, n in each.result.items()} for each in (first, second)
+        )
+        rises = all(each <= after.get(key, each) for key, each in before.items())
         return rises and first.invoke < end(second)
 
     return any(all(may_precede(*pair) for pair in combinations(order, 2)) for order in permutations(ok))
 
 
 def monotonic_reads(ok, *_):
-    seen = [(each, *(each.result if isinstance(each.result, list) else ("", each.result))) for each in ok]
+    def timed(result):
+        if not isinstance(result, list):
+            return 0, result
+        return datetime.fromisoformat(result[0]).timestamp() if "T" in result[0] else float(
+            result[0]
+        ), result[1]
+
+    seen = [(each, *timed(each.result)) for each in ok]
     for (a, a_time, a_count), (b, b_time, b_count) in permutations(
         [each for each in seen if each[2] is not None], 2
     ):
