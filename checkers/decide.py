@@ -11,6 +11,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
+from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.history import OK, History
 
 from .budget import Budget
@@ -29,7 +30,7 @@ from .isolation.levels import (
 )
 from .isolation.levels import DEFAULT as STRICT
 from .linearizability.check import UNSET, check_linearizable
-from .models.base import ModelMismatch
+from .models.base import Model, ModelMismatch
 from .models.predicates import ClosedPredicate
 from .models.register import MultiRegister
 from .models.variants import Variant, to_decide
@@ -38,7 +39,6 @@ from .models.workloads import WorkloadModel
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .models import Model
     from .result import CheckResult
 
 
@@ -81,6 +81,8 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
         is_usual = not stated and nil_reads == "exact" and method == "auto"
         return _check_workload(history, model, budget, options.get("keyed", "auto"), is_usual=is_usual)
     level = _level(history, model, consistency)
+    if isinstance(initial, dict) and type(model).places is not Model.places:
+        initial = _by_cell(history, initial)
     if isinstance(model, Variant) and level not in (STRICT, LINEARIZABLE):
         raise ModelMismatch(
             f"{type(model.model).__name__} overrides the rules of a built-in model, but {level} can only be "
@@ -207,3 +209,14 @@ def _no_such_level(model: Model, level: str) -> str:
         return f"The level {level} applies to registers, not to transactions; the nearest is {CAUSAL}."
     registers = f", {', '.join(OF_REGISTERS)}" if model.name in REGISTERS else ""
     return f"The level {level} applies to transactions; a {model.name} supports {LINEARIZABLE}{registers}."
+
+
+def _by_cell(history: History, initial: dict[Any, Any]) -> dict[Any, Any]:
+    """Return initial values by the history's names of cells. In a JSON object, the cell 1 is called "1"."""
+    if not any(isinstance(name, str) and name.lstrip("-").isdigit() for name in initial):
+        return initial
+    cells = [cell for value in filter(is_transaction, history.values) for _, cell, _ in value]
+    numbers = {str(cell): cell for cell in cells if type(cell) is int}
+    texts = {cell for cell in cells if type(cell) is str}
+    numbered = {numbers[name]: value for name, value in initial.items() if name in numbers}
+    return numbered | {name: value for name, value in initial.items() if name in texts or name not in numbers}

@@ -118,3 +118,10 @@ def sentence(clause: str) -> str:
 def listed(names: Sequence[str], word: str = "and") -> str:
     """Return names as one enumeration."""
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {word} {names[-1]}"
+
+
+def with_text_keys(value: Any) -> Any:
+    """Return a value for a certificate: if it is a mapping, numbers as keys become text, as JSON needs."""
+    if not isinstance(value, Mapping):
+        return value
+    return {str(key) if type(key) is int else key: each for key, each in value.items()}

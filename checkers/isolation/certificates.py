@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.columns import Column, picked, places_in_order, plain
 
+from ..values import with_text_keys
+
 if TYPE_CHECKING:
     from ..result import Violation
     from .commit_order import CommitOrder
@@ -74,7 +76,7 @@ def _assumed(inference: Inference, model: str) -> dict[str, Any]:
     """Return the fields that state how the history was interpreted."""
     return {
         "model": model,
-        "initial": dict(inference.initial),
+        "initial": with_text_keys(inference.initial),
         "nil_reads": "exact",
         "failed_cas": "ignored",
         "keyed": inference.transactions.history.keyed,

@@ -23,7 +23,7 @@ from ..budget import Budget, BudgetExceeded, with_grace
 from ..models.base import BUILT_IN_PREFIX, Model
 from ..models.variants import history_for, original, to_decide
 from ..result import CheckResult, Violation
-from ..values import freeze
+from ..values import freeze, with_text_keys
 from . import dispatch
 from .calls import Calls, Kinds, Normalised, normalise
 from .openings import Openings
@@ -273,7 +273,7 @@ def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
     """Return the fields with which every certificate begins."""
     return {
         "model": _model_reference(question.model),
-        "initial": question.initial,
+        "initial": with_text_keys(question.initial),
         "nil_reads": question.nil_reads,
         "failed_cas": question.failed_cas,
         "keyed": question.keyed,

@@ -51,3 +51,12 @@ def test_a_read_of_what_nobody_wrote_is_told_whatever_the_last_transaction_did()
     lines = [{"process": 0, "type": kind, "f": "txn", "value": [["r", "x", 5]]} for kind in ("invoke", "ok")]
     lines.append({"process": 1, "type": "invoke", "f": "txn", "value": [["r", "x", None]]})
     assert "no transaction wrote that" in check_history(build_history(lines), RwRegister).reason
+
+
+@pytest.mark.parametrize("initial", [{"1": 5}, {1: 5}])
+@pytest.mark.parametrize("level", ["strict-serializable", "snapshot-isolation"])
+@pytest.mark.parametrize(("read", "valid"), [(5, True), (None, False)])
+def test_a_numbered_register_gets_its_initial_value_by_number_or_text(initial, level, read, valid):
+    found = decided(at_once([["r", 1, read], ["w", 1, 6]]), level, initial)
+    assert found.valid is valid
+    assert "report this bug" not in found.reason
