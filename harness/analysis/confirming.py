@@ -29,7 +29,7 @@ ABSENT = re.compile(
 def confirm(valid: CheckResult, case: Case) -> tuple[CheckResult, History]:
     """Confirm or withdraw a valid verdict. Returns the result and the history that it refers to."""
     history, result = case.history, valid
-    if case.options.order is None and TIED in history.notes:
+    if case.options.order in (None, "time") and TIED in history.notes:
         from .interpretations.ties import keep_client_order  # noqa: PLC0415  only for such files
 
         result, history = keep_client_order(result, case)

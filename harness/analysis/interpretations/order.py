@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.columns import is_rising
 from splitbrain.histories.event_times import goes_back
-from splitbrain.histories.history import LAST, NEVER, NO_TIME, OK, History
+from splitbrain.histories.history import INFO, LAST, NEVER, NO_TIME, OK, History
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -76,7 +76,8 @@ def are_joined_logs(history: History) -> bool:
     """Return whether the lines seem to be one client's log behind another's, and no time stamps say more.
 
     If clients took turns at random, each of the N! / (n1! n2! ...) orders of their operations would be as
-    likely, and only p! of them let each of the p clients finish before the next one begins.
+    likely, and only p! of them let each of the p clients finish before the next one begins. A client that
+    takes a new number after a timeout, as Jepsen's do, is one client.
     """
     if NO_TIME not in history.time:
         return False
@@ -86,7 +87,11 @@ def are_joined_logs(history: History) -> bool:
         if process in seen or history.invoke[own[0]] < latest:
             return False
         seen.add(process)
-        counts.append(len(own))
+        before = own[0] - 1
+        if counts and history.status[before] == INFO and history.complete[before] != NEVER:
+            counts[-1] += len(own)
+        else:
+            counts.append(len(own))
         latest = max(history.complete[index] for index in own)
     orders = lgamma(len(history) + 1) - sum(lgamma(count + 1) for count in counts)
     return lgamma(len(counts) + 1) - orders < log(MAX_CHANCE_OF_TURNS)

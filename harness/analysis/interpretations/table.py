@@ -180,7 +180,8 @@ def _other_model(case: Case) -> Proposal | None:
     renamed = [f"{f}={names[f]}" for f in history.functions if names.get(f, f) != f]
     if renamed and len(history) < RENAME_MIN_OPERATIONS:
         return None
-    if guessed.name == "fifo-queue" and not _was_overtaken(history):
+    shows_other = {"queue": _was_overtaken, "reentrant-lock": _was_acquired_twice}.get(other.name)
+    if shows_other is not None and not shows_other(history):
         return None
     flags = " ".join([f"--model {other.name}", *(f"--rename {each}" for each in renamed)])
     seen = replace(history, functions=[names.get(f, f) for f in history.functions])
@@ -189,6 +190,22 @@ def _other_model(case: Case) -> Proposal | None:
         f" about: use {flags}, or --model {guessed.name}. As {guessed.name}",
         cases=[case._replace(history=seen, model=other)],
     )
+
+
+def _was_acquired_twice(history: History) -> bool:
+    """Return whether a client acquired a lock that it had acquired before, and not released since."""
+    holders = set()
+    for each in history:
+        holder = (history.key[each.index], each.process)
+        if each.status == "fail":
+            continue
+        if each.f != "acquire":
+            holders.discard(holder)
+        elif holder in holders:
+            return True
+        else:
+            holders.add(holder)
+    return False
 
 
 def _was_overtaken(history: History) -> bool:
@@ -220,6 +237,8 @@ def _was_overtaken(history: History) -> bool:
 def _values_not_logged(case: Case) -> Proposal | None:
     if case.model.name not in (*REGISTERS, "rw-register") or values.begins_with_written_values(case.history):
         return None
+    if "append" in case.history.functions:
+        return None  # a read returns what several operations wrote
     unwritten, others = values.unwritten_values(case.history)
     if others or len(unwritten) < EVIDENCE_MIN_OPERATIONS or values.are_numbers_text(case.history):
         return None

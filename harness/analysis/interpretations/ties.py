@@ -36,7 +36,7 @@ MAX_TIES, MAX_HANDOFFS = 12, 7
 """The most ties whose orders are enumerated together, and the most handoffs in one of them."""
 UNDECIDED = (
     "The history is valid if operations with equal time stamps overlap, but no linearization was found that"
-    " keeps each client's own order too. Log finer time stamps, or use --order time to accept the overlap."
+    " keeps each client's own order too. Log finer time stamps."
 )
 
 
