@@ -12,7 +12,6 @@ from __future__ import annotations
 import time
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from itertools import count
 from math import inf
 from typing import TYPE_CHECKING, Any
@@ -27,10 +26,9 @@ from . import levels
 from .certificates import of_anomaly, of_commit_order, of_serial_order
 from .choices import NoOrderError, SolverMissingError
 from .commit_order import serial_order, snapshot_order
-from .cycles import find_cycles
 from .dependency_graph import ALL_EDGES, DEPENDENCIES
 from .evidence import violation_of_cycle, violation_of_flaw
-from .inference import Inference, graph_of, in_sessions
+from .inference import Inference, forbidden_cycles, graph_of, in_sessions
 from .weak_levels import ORDERED_WEAK, WEAK, find_missed_cycle, find_weak_cycle
 from .write_conflicts import CURSOR_STABILITY, UPDATE_ATOMIC, is_confirmed
 
@@ -181,7 +179,6 @@ def _reorderings(inference: Inference, level: str, most_reordered: float) -> Ite
         NoOrderError: every version order has such a cycle.
         SolverMissingError: the remaining orders need the SAT solver.
     """
-    forbidden = levels.forbidden(level)
     for attempt in count():
         if attempt * len(inference.transactions) > most_reordered:
             raise BudgetExceeded("the limit on corrections")
@@ -191,11 +188,10 @@ def _reorderings(inference: Inference, level: str, most_reordered: float) -> Ite
             weaker = "causal" if "causal" in levels.implied(level) else "read-atomic"
             if violations := inference.refute_by_reads() or _weak_violations(inference, weaker):
                 raise NoOrderError(violations)
-        graph = graph_of(inference, inference.edges)
-        cycles = list(find_cycles(graph, partial(in_sessions, inference, inference.edges), forbidden))
+        cycles = forbidden_cycles(inference, level)
         if not cycles:
             return
-        inference = inference.instead(cycles, in_time=levels.is_strong(level))
+        inference = inference.instead(cycles, level)
         yield inference
 
 

@@ -6,10 +6,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from splitbrain.histories.columns import Column, filled, joined
 
+from . import levels
+from .cycles import find_cycles
 from .dependency_graph import BEFORE_ALL, FOREVER, Edges, Graph, build, together
 from .sources import Reads, session_edges, sessions
 
@@ -103,10 +106,10 @@ class Inference(Protocol):
     def refute_by_reads(self) -> list[Violation]:
         """Return a violation of parallel snapshot isolation that needs no search, if there is one."""
 
-    def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> Inference:
+    def instead(self, cycles: Sequence[Cycle], level: str) -> Inference:
         """Return the inference with another version order, which avoids these cycles and all earlier ones.
 
-        With `in_time` the order must respect real time.
+        At a strong level the order must respect real time.
 
         Raises:
             NoOrderError: there is no such order. Its reasons are violations.
@@ -128,3 +131,9 @@ def graph_of(inference: Inference, *edges: Edges) -> Graph:
 def in_sessions(inference: Inference, edges: Edges) -> Graph:
     """Return the graph of these edges and the session order."""
     return graph_of(inference, edges, session_edges(sessions(inference.transactions)))
+
+
+def forbidden_cycles(inference: Inference, level: str) -> list[Cycle]:
+    """Return some cycles that a level forbids, under the assumed version order."""
+    with_sessions = partial(in_sessions, inference, inference.edges)
+    return list(find_cycles(graph_of(inference, inference.edges), with_sessions, levels.forbidden(level)))

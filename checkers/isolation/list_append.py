@@ -115,14 +115,14 @@ class ListAppends:
         """Return nothing: the order that reads force is in the known edges already."""
         return []
 
-    def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> ListAppends:
+    def instead(self, cycles: Sequence[Cycle], level: str) -> ListAppends:
         """Return the dependencies with the unread appends in another order.
 
         Raises:
             NoOrderError: no order is left, or a cycle does not depend on the order.
             SolverMissingError: finding one needs the SAT solver.
         """
-        del in_time
+        del level
         certain, choices = [], self.choices.copy()
         for cycle in cycles:
             violation = violation_of_cycle(cycle, self)

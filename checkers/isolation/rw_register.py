@@ -21,12 +21,12 @@ from .cycles import REALTIME, Cycle, Edge
 from .dependency_graph import KIND_COUNT, RW, WR, WW, Edges, build, together
 from .evidence import either, violation_of_cycle
 from .forced_order import contradiction
-from .inference import Flaw
+from .inference import Flaw, forbidden_cycles
 from .register_reads import AMBIGUOUS, ANOMALIES, INTERNAL, Traced, trace
 from .register_versions import Chains, Versions, arrange, find_chains, in_turn, infer_edges
 from .reordering import reorder
 from .serial_guess import guess
-from .sources import INITIAL, Reads, reading_edges
+from .sources import INITIAL, NOT_FOREIGN, Reads, reading_edges
 from .stated_order import Stated, stated_order
 from .transactions import FIRST_NAMED, READ, Transactions, read_transactions
 from .visibility import seen_by_reading
@@ -58,23 +58,50 @@ class RwRegisters:
         """The first writes of all chains, in the assumed order."""
         if self.settled is not None:
             return self.settled
-        history, traced = self.transactions, self.traced
         if self.chains.begun == 0:
             return zeros(0)
-        seen = self._with_stated(seen_by_reading(self.reads, earlier=False))
-        must, by_return = build(seen, history.invoke, history.returned), places_in_order(history.returned)
-        serial = guess(traced, history.kind, must, by_return)
-        return in_turn(serial, self.reads.first, self.chains.begins)
+        return in_turn(self._guessed, self.reads.first, self.chains.begins)
 
     @cached_property
-    def _searched(self) -> RwRegisters | None:
-        """The same with the versions in a strictly serial order, if a search finds one."""
+    def _guessed(self) -> Column:
+        """The committed transactions in the guessed order."""
+        history = self.transactions
+        seen = self._with_stated(seen_by_reading(self.reads, earlier=False))
+        must, by_return = build(seen, history.invoke, history.returned), places_in_order(history.returned)
+        return guess(self.traced, history.kind, must, by_return)
+
+    def _searched(self, level: str) -> RwRegisters | None:
+        """Return the same with the versions in the order that a search finds for the level.
+
+        Raises:
+            NoOrderError: the search was led to some transactions that have no order.
+        """
         from .serial_search import search  # noqa: PLC0415  the first guess is often right
 
-        serial = search(self.transactions, self.traced)
-        if serial is None:
-            return None
-        return replace(self, settled=in_turn(column(serial), self.reads.first, self.chains.begins))
+        found = search(self, plain(self._guessed), level)
+        if isinstance(found, list):
+            return replace(self, settled=in_turn(column(found), self.reads.first, self.chains.begins))
+        few = self._only(found.nodes)
+        while cycles := forbidden_cycles(few, level):
+            few = few.instead(cycles, level)
+        return None
+
+    def _only(self, members: Collection[int]) -> RwRegisters:
+        """Return the dependencies among some transactions. Any cycle of them is one of the whole history."""
+        first, source = self.reads.first, filled(len(self.reads.source), NOT_FOREIGN)
+        committed = zeros(len(self.committed))
+        for member in members:
+            committed[member] = 1
+            for action in range(first[member], first[member + 1]):
+                if self.reads.source[action] == INITIAL or self.reads.source[action] in members:
+                    source[action] = self.reads.source[action]
+        traced = self.traced._replace(reads=self.reads._replace(source=source), committed=committed)
+        chains = find_chains(traced.reads, self.transactions.kind, traced.writer, committed)
+        starts = in_turn(
+            column([each for each in plain(self._guessed) if each in members]), first, chains.begins
+        )
+        stated = [each for each in self.stated if each.older in members and each.newer in members]
+        return replace(self, traced=traced, chains=chains, stated=stated, settled=starts, choices=Choices())
 
     @cached_property
     def versions(self) -> Versions:
@@ -229,14 +256,14 @@ class RwRegisters:
             )
         return [either(possibilities)] if possibilities else []
 
-    def instead(self, cycles: Sequence[Cycle], *, in_time: bool) -> RwRegisters:
+    def instead(self, cycles: Sequence[Cycle], level: str) -> RwRegisters:
         """Return the dependencies with the chains in an order that avoids these cycles and all earlier ones.
 
         Raises:
             NoOrderError: there is no such order.
             SolverMissingError: finding one needs the SAT solver.
         """
-        certain, choices = [], self.choices.copy()
+        certain, choices, in_time = [], self.choices.copy(), levels.is_strong(level)
         for cycle in cycles:
             whole = self._whole(cycle)._replace(anomaly=self._proved_anomaly(cycle))
             pairs = self._assumed(cycle)
@@ -255,8 +282,8 @@ class RwRegisters:
             choices.exclude(pairs - known, (condition, violation))
         if certain:
             raise NoOrderError(certain)
-        if self.settled is None and self._searched is not None:
-            return self._searched
+        if self.settled is None and not self.flaws() and (searched := self._searched(level)):
+            return searched
         starts = reorder(plain(self.starts), self.transactions.key, choices)
         return replace(self, settled=column(starts), choices=choices)
 

@@ -1,109 +1,147 @@
-"""Searches for a strictly serial order of transactions on registers, where `serial_guess` was wrong.
+"""Searches for an order of commits of transactions on registers, where `serial_guess` was wrong.
 
-Each read names the write that it saw, so a version may be overwritten only when all its readers are done. A
-wrong order of two blind writes therefore shows soon: the second is still blocked when it has to return. That
-keeps the backtracking short. The caller checks the order like any other guess.
+The versions of a register form chains (`register_versions`). A chain is in use from its first write until its
+last version has been read, and no other chain of the register may begin meanwhile. So the chains are spans in
+the graph of the certain dependencies, which `disjoint_spans` pulls apart.
+
+Under snapshot isolation a transaction is two nodes: it reads at its snapshot, and writes at its commit. A
+chain must then also have ended before the snapshot of the next one's first writer.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from splitbrain.histories.history import OK
-from splitbrain.kernels.runtime import pause
+from splitbrain.histories.columns import plain
 
-from ..budget import Budget
-from ..linearizability.calls import FOREVER
-from ..linearizability.search.optimistic import OptimisticSearch, Problem
-from ..linearizability.search.transitions import IMPOSSIBLE
-from .sources import INITIAL
+from . import levels
+from .dependency_graph import FOREVER
+from .disjoint_spans import Contradiction, Span, order_nodes
+from .sources import INITIAL, session_edges, sessions
 
 if TYPE_CHECKING:
-    from .register_reads import Traced
-    from .transactions import Transactions
+    from collections.abc import Iterator, Sequence
 
-PATIENCE_STEPS = 20_000
-"""About a fifth of a second, which is all that a history without such an order loses."""
+    from .ordered_graph import Edge
+    from .rw_register import RwRegisters
+
+AT_ONCE = -1
+"""The priority of a node that writes nothing. It hinders nobody if it comes as early as it can."""
 
 
-def search(transactions: Transactions, traced: Traced) -> list[int] | None:
-    """Return the committed transactions in a serial order that respects real time, if one is found.
+def search(registers: RwRegisters, guessed: Sequence[int], level: str) -> list[int] | Contradiction:
+    """Return the committed transactions in an order of commits that suits the level, as far as one is found.
+
+    `guessed` lists them in an order that is nearly right. A contradiction names transactions that seem to
+    have no order by themselves.
 
     Raises:
         BudgetExceeded: a limit is reached.
     """
-    committed = [number for number in range(len(transactions)) if traced.committed[number]]
-    versions = _Versions(traced, committed)
-    history = transactions.history
-    invokes = [history.invoke[number] for number in committed]
-    returns = [history.complete[number] if history.status[number] == OK else FOREVER for number in committed]
-    problem = Problem(
-        range(len(committed)), invokes, returns, _State(0, 0, frozenset()), versions.step, (), ()
-    )
-    order = OptimisticSearch(problem).run(Budget(), PATIENCE_STEPS)
-    if order is None or len(order) < len(committed):
-        return None
-    return [committed[call] for call in order]
+    problem = _Problem(registers, guessed, level)
+    # Real time leaves so few orders that pruning would cost more than it saves.
+    found = order_nodes(problem.priority, problem.edges, problem.chains, prune=not levels.is_strong(level))
+    if isinstance(found, Contradiction):
+        return Contradiction(problem.transactions_of(found.nodes))
+    return sorted(guessed, key=found.__getitem__)
 
 
-class _State(NamedTuple):
-    """The transactions that are done, by their place among the committed ones, and what they left."""
+class _Problem:
+    """The nodes, edges and spans. A transaction's number is the node of its commit."""
 
-    first_undone: int
-    later_done: int
-    """Bit i stands for the transaction i places after `first_undone`."""
-    in_use: frozenset[tuple[int, int]]
-    """The register and writer of each version that still has readers. Initial versions are left out."""
+    def __init__(self, registers: RwRegisters, guessed: Sequence[int], level: str) -> None:
+        self._registers, self._owner = registers, plain(registers.transactions.owner)
+        count, wanted = len(registers.transactions), levels.implied(level)
+        self.priority: list[float] = [AT_ONCE] * count
+        written = registers.reads.written
+        for rank, transaction in enumerate(guessed):
+            if written[transaction] < written[transaction + 1]:
+                self.priority[transaction] = rank
+        self.edges: list[Edge] = []
+        self._snapshot = 0 if wanted & {"serializable", "repeatable-read"} else count
+        """What is added to a transaction's number to get the node at which it reads."""
+        if self._snapshot:
+            self.priority += [each - 0.5 for each in self.priority]
+            self.edges += [(count + each, each) for each in guessed]
+        self.edges += [(each.older, each.newer) for each in registers.stated if each.newer != INITIAL]
+        if levels.is_strong(level):
+            self.edges += self._in_real_time(guessed)
+        elif wanted & {"causal", "strong-session-read-uncommitted"}:
+            earlier, later, _, total = session_edges(sessions(registers.transactions))
+            self.edges += [(earlier[each], later[each] + self._snapshot) for each in range(total)]
+        self.chains = self._chains(self._link_reads())
 
-    def is_done(self, place: int) -> bool:
-        return place < self.first_undone or bool(self.later_done >> (place - self.first_undone) & 1)
+    def transactions_of(self, nodes: set[int]) -> set[int]:
+        """Return the transactions of some nodes, with the writers of the chains that they read from."""
+        reads, writer = self._registers.reads, self._registers.traced.writer
+        count = len(self._registers.transactions)
+        found = {node % count for node in nodes if node < count + self._snapshot}
+        for transaction in list(found):
+            for action in range(reads.first[transaction], reads.first[transaction + 1]):
+                read = action
+                while read >= 0 and (source := reads.source[read]) >= 0:
+                    found.add(source)
+                    earlier = range(reads.first[source], writer[read])
+                    read = next((each for each in earlier if reads.key[each] == reads.key[action]), -1)
+        return found
 
-    def with_done(self, place: int) -> _State:
-        first = self.first_undone
-        later = self.later_done | 1 << (place - first)
-        while later & 1:
-            later >>= 1
-            first += 1
-        return _State(first, later, self.in_use)
+    def _new_node(self) -> int:
+        self.priority.append(AT_ONCE)
+        return len(self.priority) - 1
 
+    def _in_real_time(self, committed: Sequence[int]) -> Iterator[Edge]:
+        """Yield edges through a row of instants, so that they are no more than the transactions."""
+        invoke, returned = self._registers.transactions.invoke, self._registers.transactions.returned
+        events = [(invoke[each], False, each) for each in committed]
+        events += [(returned[each], True, each) for each in committed if returned[each] != FOREVER]
+        instant, is_past = self._new_node(), False
+        for _, returns, transaction in sorted(events):
+            if returns and is_past:
+                earlier, instant = instant, self._new_node()
+                yield earlier, instant
+            yield (transaction, instant) if returns else (instant, transaction + self._snapshot)
+            is_past = not returns
 
-class _Versions:
-    """Which versions each transaction reads from others, and which registers it writes."""
+    def _link_reads(self) -> dict[tuple[int, int], list[int]]:
+        """Add the edges of reads. Return the readers of each chain's last version, by register and write."""
+        traced, chains, owner = self._registers.traced, self._registers.chains, self._owner
+        last_readers = defaultdict(list)
+        columns = zip(plain(traced.reads.source), plain(traced.reads.key), plain(traced.writer), strict=True)
+        for action, (source, key, writer) in enumerate(columns):
+            if source < INITIAL or not traced.committed[owner[action]]:
+                continue
+            reader, write = owner[action] + self._snapshot, -1 if source == INITIAL else writer
+            if source != INITIAL:
+                self.edges.append((source, reader))
+            following = chains.initial[key] if source == INITIAL else chains.following[write]
+            if following < 0:
+                last_readers[key, write].append(reader)
+            elif owner[following] != owner[action]:
+                self.edges.append((reader, owner[following]))
+        return last_readers
 
-    def __init__(self, traced: Traced, committed: list[int]) -> None:
-        reads = traced.reads
-        place_of = {number: place for place, number in enumerate(committed)} | {INITIAL: INITIAL}
-        self._read: list[set[tuple[int, int]]] = []
-        self._written: list[set[int]] = []
-        self._readers: dict[tuple[int, int], list[int]] = defaultdict(list)
-        for place, number in enumerate(committed):
-            actions = range(reads.first[number], reads.first[number + 1])
-            foreign = [action for action in actions if reads.source[action] in place_of]
-            self._read.append({(reads.key[action], place_of[reads.source[action]]) for action in foreign})
-            self._written.append(set(reads.written_key[reads.written[number] : reads.written[number + 1]]))
-            for version in self._read[place]:
-                self._readers[version].append(place)
+    def _chains(self, last_readers: dict[tuple[int, int], list[int]]) -> list[list[Span]]:
+        """Return the spans of each register's chains, and put the chain of its initial value before them."""
+        chains, owner, key = self._registers.chains, self._owner, self._registers.reads.key
 
-    def step(self, place: int, before: _State) -> _State | int:
-        """Return the state after a transaction, or `IMPOSSIBLE` if it has to wait."""
-        pause()  # polls the budget of the whole check
-        read, written = self._read[place], self._written[place]
-        if not all(before.is_done(writer) for _, writer in read):
-            return IMPOSSIBLE
-        after = before.with_done(place)
-        in_use = before.in_use - {version for version in read if not self._has_readers(version, after)}
-        if any(register in written for register, _ in in_use):
-            return IMPOSSIBLE
-        if any(self._has_readers((register, INITIAL), after) for register in written):
-            return IMPOSSIBLE
-        created = {(register, place) for register in written if (register, place) in self._readers}
-        return _State(after.first_undone, after.later_done, in_use | created)
+        def ends(register: int, write: int) -> tuple[int, ...]:
+            while write >= 0 and chains.following[write] >= 0:
+                write = chains.following[write]
+            readers = last_readers.get((register, write), [])
+            if write >= 0 and not readers:
+                writer = read = owner[write]
+            else:
+                read = self._new_node()
+                writer = owner[write] if write >= 0 else self._new_node()
+                self.edges += [(reader, read) for reader in readers]
+            return (read, writer) if self._snapshot else (read,)
 
-    def _has_readers(self, version: tuple[int, int], state: _State) -> bool:
-        for reader in reversed(self._readers.get(version, ())):
-            if reader < state.first_undone:
-                break
-            if not state.is_done(reader):
-                return True
-        return False
+        spans: dict[int, list[Span]] = defaultdict(list)
+        for write in plain(self._registers.starts):
+            begins = (owner[write], owner[write] + self._snapshot) if self._snapshot else (owner[write],)
+            spans[key[write]].append(Span(begins, ends(key[write], write)))
+        for register, later in spans.items():
+            first = ends(register, chains.initial[register])
+            self.edges += [edge for span in later for edge in zip(first, span.begins, strict=True)]
+        return [each for each in spans.values() if len(each) > 1]
