@@ -88,6 +88,24 @@ def pytest_runtest_setup(item):
         _skip_without(*mark.args)
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _state_of_the_session(tmp_path_factory):
+    """Keep the tests away from the user's own state, where splitbrain notes what runs have left to undo."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        yield Path(os.environ["XDG_STATE_HOME"])
+
+
+@pytest.fixture(autouse=True)
+def _state_of_the_test(_state_of_the_session, request):
+    """Every command reminds of what a killed run has left, so a test must not see another's."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv(
+            "XDG_STATE_HOME", str(_state_of_the_session / f"{crc32(request.node.nodeid.encode()):x}")
+        )
+        yield
+
+
 @pytest.fixture
 def scaled(request):
     """Return a function that applies `--share` to a nightly test's number of random cases."""

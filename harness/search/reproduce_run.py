@@ -16,14 +16,13 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from ..backends.capabilities import is_simulated
-from ..backends.sim.environment import Disk, Environment, Network
+from ..backends.sim.environment import USUAL, Disk, Environment, Network
 from ..errors import UsageError
 from ..replay.neighbours import near
 from ..replay.replay import check_case
 from ..servers.checks import check_simulable
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
-from ..simulation.stored_run import USUAL
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..support.workers import cores, results

@@ -108,6 +108,13 @@ class Case:
                 lines.append(f"{name}=[{listed}\n    ]" if items else f"{name}=[]")
         return "Case(\n" + "".join(f"    {line},\n" for line in lines) + ")"
 
+    def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
+        """Without this hook, Hypothesis prints each field of a dataclass, whatever its `repr` is."""
+        for number, line in enumerate(repr(self).splitlines()):
+            if number:
+                printer.break_()
+            printer.text(line)
+
 
 def _in_words(fault: PlannedFault | CrashPoint) -> str:
     if isinstance(fault, CrashPoint):
@@ -163,7 +170,7 @@ def cases(
     @st.composite
     def case(draw: st.DrawFn) -> Case:
         size = str(draw(nodes)) if isinstance(nodes, st.SearchStrategy) else limits.nodes
-        space = _narrowed(whole, size, draw(_strategy(settings)) or {})
+        space = _narrowed(whole, size, draw(_strategy(settings or {})))
         with registry.lending(lent):
             spec = _thinned(draw, draw_case(space, draw(SEEDS)), given=space.settings)
         if operations is not None:

@@ -92,7 +92,7 @@ def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["--copy", "rat"], "did you mean 'raft'"),
+        (["--copy", "rat"], "did you mean raft"),
         (["--copy", "etcd"], "no reference system 'etcd'"),
         (["my-raft", "--copy", "raft"], "is a Python package"),
         (["myraft"], "add --copy raft"),

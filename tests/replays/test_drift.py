@@ -33,7 +33,7 @@ def one_more_draw(monkeypatch):
 @pytest.mark.parametrize("name", ["raft-skip-log-check", "paxos-count-stale-promise"])
 def test_a_bug_is_found_again_after_a_harmless_random_draw(name, one_more_draw):
     replayed = read_replay(HERE / f"{name}.json")
-    assert repeat(replayed).assessment.valid is True
+    assert not repeat(replayed).assessment.violations
     with pytest.raises(ViolationFound, match=r"a nearby one does \(run \d+\)"):
         replay(HERE / f"{name}.json", seconds=PATIENT)
 

@@ -4,6 +4,8 @@ import linecache
 from pathlib import Path
 
 import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
 
 from splitbrain.diagnosis.cause.executed import LINE, HandledEvent, Visit, execute, is_own
 from splitbrain.diagnosis.cause.locate import locate
@@ -35,7 +37,7 @@ def test_recording_changes_nothing_and_has_one_step_for_each_of_the_simulator(na
 
 
 def test_a_run_stops_at_its_horizon_though_a_fault_is_slow_to_end():
-    case = replay("primary-backup-ack-before-backup").case
+    case = replace(replay("primary-backup-ack-before-backup").case, steps=UNSET)
     _, steps = execute(case, resolve(case), until=700_000_000)
     assert 600_000_000 < steps[-1].time <= 700_000_000
 

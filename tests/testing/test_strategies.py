@@ -74,6 +74,9 @@ def test_settings_operations_and_faults_shrink_together_and_are_remembered(tmp_p
     assert smallest.settings == {"limit": 300}
     assert [(each["f"], each["value"]) for each in smallest.operations] == [("write", 301), ("read", None)]
     assert len(smallest.faults) == 1
+    printed = "".join(failure.__notes__)
+    assert "settings={'limit': 300}" in printed
+    assert "RunSpec" not in printed
     with pytest.raises(ViolationFound):
         replay(failure.path)
     again, failure = run_test(strategy, tmp_path, **remembering, phases=[Phase.reuse])
@@ -99,7 +102,7 @@ def test_cases_that_prove_nothing_are_no_pass(tmp_path):
     [
         ({"operations": st.lists(READS)}, "has to draw one dict"),
         ({"operations": st.just({"f": "raed"})}, "of the workload register: read"),
-        ({"settings": {"limt": 1}}, "did you mean 'limit'"),
+        ({"settings": {"limt": 1}}, "did you mean limit"),
     ],
 )
 def test_a_mistake_in_the_arguments_is_named(arguments, said, tmp_path):

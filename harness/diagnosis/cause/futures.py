@@ -19,9 +19,9 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from ...backends.sim.environment import USUAL
 from ...replay.neighbours import ORDERING_GAP_NANOSECONDS, Neighbourhood
 from ...simulation.edits import with_faults, with_incidents, with_operations
-from ...simulation.stored_run import USUAL
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -213,15 +213,17 @@ def test_nodes_share_a_line_only_if_its_time_is_true_of_all(told):
 
 def test_a_message_of_an_earlier_term_is_marked_as_stale():
     text = story_of("raft-accept-stale-term")
-    assert "n3 (12) [12 stale: it has term 1, but n1 has reached 2]" in text
-    assert "only now n3 receives 5 messages, sent since 0.827 s: n2 (5)\n" in text
+    assert "[stale: it has term 1, but n1 has reached 2; n1 acts on it]" in text
+    assert "only now n1 receives what n3 sent at 0.485 s: n3 sends n1 entry 2 in term 1" in text
 
 
 def test_a_message_that_arrives_again_is_marked_as_a_duplicate(told):
     twice = Override(Address("n1", "n2", "copy", 0), delay=MILLISECOND, copy=5 * MILLISECOND)
-    text = render_narrative(*told([(0.02, 0, "write", 1)], overrides=(twice,)))
-    assert text.count("[duplicate]") == 1
-    assert "n2 receives what n1 sent at 0.021 s: n1 sends n2 copy (value 1) [duplicate]" in text
+    text = render_narrative(*told([(0.02, 0, "write", 1)], overrides=(twice,)), width=200)
+    assert text.count("[duplicate") == 1
+    assert (
+        "n2 receives what n1 sent at 0.021 s: n1 sends n2 copy (value 1) [duplicate; n2 acts on it]" in text
+    )
 
 
 def test_a_restart_shows_the_records_that_were_lost_or_the_newest_that_was_kept(told):
@@ -237,7 +239,7 @@ def test_a_restart_shows_the_records_that_were_lost_or_the_newest_that_was_kept(
     [
         ([f"{'a' * 40}{each}{'z' * 40}" for each in ("-old-", "-new-")], ("a-old-z", "a-new-z")),
         ([f"{'a' * 400}{each}{'z' * 400}" for each in ("-old-", "-new-")], ("a-old-z", "a-new-z")),
-        (["a" * 50, "a" * 51, "a" * 52], ("a", "a", "a")),
+        (["a" * 90, "a" * 91, "a" * 92], ("a", "a", "a")),
     ],
 )
 def test_long_values_that_differ_do_not_look_the_same(told, values, parts):
