@@ -16,6 +16,7 @@ from splitbrain.histories.gc_pause import collection_paused
 
 from ..budget import Budget, BudgetExceeded, resident_megabytes
 from .answer import RejectedError, Verification
+from .counts import verify_bounds, verify_lost_values
 from .fields import word
 from .isolation.anomalies import verify_anomaly
 from .isolation.commit_orders import verify_commit_order
@@ -41,6 +42,8 @@ OF_HISTORIES = {
     "refutation": verify_refutation,
     "prices": verify_refutation,
     "shortfall": verify_shortfall,
+    "lost-values": verify_lost_values,
+    "bounds": verify_bounds,
     "anomaly": verify_anomaly,
     "commit-order": verify_commit_order,
     "no-order": verify_no_order,

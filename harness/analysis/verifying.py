@@ -45,7 +45,7 @@ It cites the history's operations and values, so it is rarely larger. The limit 
 """
 ASSUMED_PIPE_BYTES = 1 << 27
 """The assumed size of a history that is not a regular file, such as a pipe."""
-LINEARIZABILITY_KINDS = ("linearizations", "refutation", "prices", "shortfall")
+LINEARIZABILITY_KINDS = ("linearizations", "refutation", "prices", "shortfall", "lost-values", "bounds")
 VALID_KINDS = ("linearizations", "commit-order", "execution", "workload-valid")
 
 

@@ -78,7 +78,7 @@ def test_the_model_is_a_name_a_class_or_an_instance(model, valid):
         ({"consistancy": "causal"}, "did you mean consistency"),
         ({"consistency": "serialisable"}, "did you mean serializable"),
         ({"order": "random"}, "one of lines, time, clocks"),
-        ({"timeout": "soon"}, "a number"),
+        ({"timeout": "soon"}, "a duration such as"),
         ({"map": "process=who"}, "a dictionary"),
         ({"model": 5}, "a subclass of Model"),
     ],

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...values import listed, show
 from ..fast import shortfalls
 from .data_type import DataType, Explained
-from .witness import Witness
 
 if TYPE_CHECKING:
     from ..fast.shortfalls import Shortfall
     from ..outcome import Refutation
-    from .minimize import Reduction
     from .naming import Names
 
 
@@ -21,16 +18,6 @@ class Banks(DataType):
     """Adds words for the rules of `fast/banks.py` and `fast/shortfalls.py`."""
 
     unexplained_first: ClassVar[frozenset[str]] = frozenset({"no-sum", shortfalls.RULE})
-
-    def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the reads and timeouts of a shortfall. The other transfers are left to the verifier."""
-        if refutation.rule != shortfalls.RULE:
-            return None
-        members = sorted(refutation.core)
-        numbers = {call: number for number, call in enumerate(members)}
-        own = replace(refutation, core=[numbers[call] for call in refutation.core])
-        calls = reduction.calls.restricted(members)
-        return Witness((), members, reduction.everything, calls, reduction.kinds, own, algorithm, 0)
 
     def certificate(self, argument: Shortfall) -> dict[str, Any]:
         return {

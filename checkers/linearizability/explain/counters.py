@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from itertools import pairwise
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from ...values import sentence, show
+from ..fast import counter_bounds
 from .data_type import DataType, Explained
 
 if TYPE_CHECKING:
+    from ..fast.counter_bounds import OutOfBounds
     from ..outcome import Refutation
     from .minimize import Reduction
     from .naming import Names
@@ -19,7 +21,12 @@ RULES = frozenset({"no-sum", "backwards", "count"})
 
 
 class Counters(DataType):
-    """Counters in which every addition adds the same amount."""
+    """Adds words for the rules of `fast/counters.py` and `fast/counter_bounds.py`."""
+
+    unexplained_first: ClassVar[frozenset[str]] = frozenset({counter_bounds.RULE})
+
+    def certificate(self, argument: OutOfBounds) -> dict[str, Any]:
+        return {"kind": "bounds", "earlier": argument.earlier, "later": argument.later}
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
         """Return the smallest witness found; additions are only dropped by narrowing the window."""
@@ -35,9 +42,26 @@ class Counters(DataType):
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
         """Explain a contradiction about sums."""
+        if refutation.rule == counter_bounds.RULE:
+            return _explain_bounds(names, refutation, origin)
         if refutation.rule not in RULES:
             return None
         return _Sums(names, origin).explain(refutation)
+
+
+def _explain_bounds(names: Names, refutation: Refutation, origin: str) -> Explained:
+    proof: OutOfBounds = refutation.argument
+    later, *earlier = map(names.name, refutation.core)
+    since = f"since {earlier[0]}" if earlier else "since the beginning"
+    changed = f"risen by {proof.change}" if proof.change > 0 else f"fallen by {-proof.change}"
+    changed = changed if proof.change else "not changed"
+    allowed = f"the additions meanwhile sum to at {'least' if proof.is_too_low else 'most'} {proof.bound}"
+    premise = f"{earlier[0]} had returned before {later} was invoked." if earlier else f"{sentence(origin)}."
+    counted = "That counts each addition that overlaps a read or timed out only if it helps."
+    return Explained(
+        f"at {later} the counter had {changed} {since}, but {allowed}",
+        [premise, f"{sentence(allowed)}.", counted],
+    )
 
 
 class _Read(NamedTuple):

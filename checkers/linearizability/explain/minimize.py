@@ -30,6 +30,7 @@ result is a *draft*: a witness without a refutation. Only the last draft is deci
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ...budget import Budget, with_grace
@@ -120,17 +121,26 @@ class Reduction:
 
         A refutation is always explained, but with little effort if the time has run out.
         """
+        if refutation.argument is not None:
+            return self._of_argument(refutation, algorithm)
         self._hurry_if_late()
         work = self._work
         found = self._smallest(refutation, algorithm)
-        if found.refutation.argument is not None:
-            return found
         if found.refutation is _DRAFT:
             self._subsets, self._work = None, min(work, self._most)
             # The draft may be too hard for the other searches. Then they find a witness by themselves.
             found = self.attempt(set(found.members), found.window) or self._smallest(refutation, algorithm)
         completion = Completion(self.calls, self.kinds, self.model, self.initial, self._budget, self._most)
         return completion.complete(found)
+
+    def _of_argument(self, refutation: Refutation, algorithm: str) -> Witness:
+        """Return the calls that a data type's own argument names. All others are left to the verifier."""
+        members = sorted(refutation.core)
+        numbers = {call: number for number, call in enumerate(members)}
+        own = replace(refutation, core=[numbers[call] for call in refutation.core])
+        return Witness(
+            (), members, self.everything, self.calls.restricted(members), self.kinds, own, algorithm, 0
+        )
 
     def _hurry_if_late(self) -> None:
         """If the budget is spent, replace it with a small fixed amount of work."""
@@ -324,7 +334,8 @@ class Reduction:
         (outcome, algorithm, _), spent = self._trials[trial]
         self._work -= len(members) + spent
         self._hurry_if_late()
-        if not isinstance(outcome, Refutation):
+        # A data type's own argument is verified on the whole key, where that of a part may not hold.
+        if not isinstance(outcome, Refutation) or outcome.argument is not None:
             return None
         return Witness(sorted(crashed), members, window, restricted, kinds, outcome, algorithm, spent)
 

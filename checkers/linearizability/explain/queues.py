@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from ...models.queues import Buffer
 from ...values import freeze, listed, show
+from ..fast import lost_values
 from .data_type import DataType, Explained
 from .droppable import Elements
 
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
     from ...models import Call, Model
     from ..calls import Calls, Kinds
+    from ..fast.lost_values import LostValues
     from ..outcome import Refutation
     from .minimize import Reduction
     from .naming import Names
@@ -24,16 +26,16 @@ if TYPE_CHECKING:
 
 _OF_ONE_VALUE = {
     "never-inserted": (
-        "{first} returned a value that was never inserted",
+        "{first} returned a value that nothing had inserted by then",
         "The value was not present initially either.",
     ),
     "removed-twice": (
-        "{before} and {last} both removed a value that was inserted once",
+        "{before} and {last} both removed a value that had been inserted once by then",
         "The value was present only once, so only one of them can have removed it.",
     ),
     "removed-from-the-future": (
         "{first} had returned before {last} was invoked",
-        "No other operation inserts that value.",
+        "No other operation had inserted that value by then.",
     ),
     "peeked-after-removal": (
         "{last} saw a value that {before} had already removed",
@@ -74,7 +76,9 @@ RULES = frozenset({*_OF_ONE_VALUE, *_OF_SEVERAL})
 class Containers(DataType):
     """Queues, stacks and priority queues."""
 
-    unexplained_first: ClassVar[frozenset[str]] = frozenset({"never-inserted", "removed-from-the-future"})
+    unexplained_first: ClassVar[frozenset[str]] = frozenset(
+        {"never-inserted", "removed-from-the-future", lost_values.RULE}
+    )
 
     def __init__(self, model: Model) -> None:
         super().__init__(model)
@@ -98,9 +102,14 @@ class Containers(DataType):
         # A search has more to say of it.
         return reduction.attempt(set(best.members), best.window, method="configurations") or best
 
+    def certificate(self, argument: LostValues) -> dict[str, Any]:
+        return {"kind": "lost-values", "gone": list(map(list, argument.gone))}
+
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
         """Explain a contradiction about values."""
         del origin
+        if refutation.rule == lost_values.RULE:
+            return _explain_lost_values(names, refutation)
         return (
             _Contents(names, self._insert, self._remove).explain(refutation)
             if refutation.rule in RULES
@@ -112,6 +121,24 @@ class Containers(DataType):
         if operation.f not in (self._remove, self._peek):
             return None
         return [f"-> {show(operation.result)}"] if call.known else []
+
+
+def _explain_lost_values(names: Names, refutation: Refutation) -> Explained:
+    proof: LostValues = refutation.argument
+    calls = {position: call for call, position in enumerate(names.calls.invokes)}
+    gone: dict[int, list[str]] = {}
+    for insertion, witness in proof.gone:
+        gone.setdefault(calls[witness], []).append(show(names.call(calls[insertion]).value))
+    steps = [
+        f"{names.name(witness)} shows that {listed(values)} had gone, which no completed removal returned."
+        for witness, values in gone.items()
+    ]
+    values = "1 value" if len(proof.gone) == 1 else f"{len(proof.gone)} values"
+    timeouts = f"only {len(proof.timeouts)} of the removals until then had timed out"
+    return Explained(
+        f"by {names.name(refutation.core[0])}, {values} had vanished, but {timeouts}",
+        [*steps, f"That makes {values}. A removal takes at most one, and {timeouts}."],
+    )
 
 
 class _Value(NamedTuple):

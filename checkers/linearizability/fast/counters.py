@@ -23,7 +23,7 @@ x crashed, in which case y crashed too. Swap x and y: the later slot is not too 
 addition of zero changes nothing and is inserted afterwards (`observers.py`).
 
 Conditions: all non-zero additions add the same amount. (With arbitrary amounts, deciding which crashed ones
-happened is the subset sum problem.)
+happened is the subset sum problem. Then only `counter_bounds.py` applies.)
 """
 
 from __future__ import annotations
@@ -47,6 +47,7 @@ from splitbrain.kernels.runtime import kernel, part
 from ...values import ANYTHING
 from ..calls import FOREVER
 from ..outcome import Linearization, Refutation, Undecided
+from . import counter_bounds
 from .observers import insert_observers
 
 if TYPE_CHECKING:
@@ -82,7 +83,9 @@ class _Sorted(NamedTuple):
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     """Decide one counter, or report why the algorithm doesn't apply."""
     those = _sorted(calls, kinds, watch)
-    if not isinstance(those, _Sorted):
+    if isinstance(those, Undecided):
+        return counter_bounds.refute(calls, kinds, watch) or those
+    if isinstance(those, Refutation):
         return those
     levels = sorted(set(those.levels))
     slot_of = {level: slot for slot, level in enumerate(levels)}

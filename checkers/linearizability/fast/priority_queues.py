@@ -44,7 +44,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import Column, column, picked, places_in_order, zeros
 
-from ...models.queues import priority
+from ...models.queues import PriorityQueue, priority
 from ..calls import Calls, Kinds, numbered
 from ..outcome import Outcome, Refutation, Undecided
 from .by_value import gather
@@ -58,6 +58,15 @@ if TYPE_CHECKING:
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     """Decide one priority queue, or report why the algorithm doesn't apply."""
+    outcome = _of_unique_values(calls, kinds, watch)
+    if not isinstance(outcome, Undecided):
+        return outcome
+    from . import lost_values  # noqa: PLC0415 - most queues are decided by now
+
+    return lost_values.refute(PriorityQueue(), calls, kinds, watch) or outcome
+
+
+def _of_unique_values(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     invokes, returns = column(calls.invokes), column(calls.returns)
     if close_holes(invokes, returns):
         calls = calls._replace(invokes=invokes, returns=returns)

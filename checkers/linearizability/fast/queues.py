@@ -40,6 +40,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...models.queues import FifoQueue
 from ..outcome import Outcome, Refutation, Undecided
 from .by_value import gather
 from .containers import NONE, Contents, Words, core, free_gaps
@@ -59,9 +60,9 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
         return outcome
-    from . import repeated_queues  # noqa: PLC0415 - most values are unique
+    from . import lost_values, repeated_queues  # noqa: PLC0415 - most values are unique
 
-    return repeated_queues.decide(calls, kinds, watch)
+    return lost_values.refute(FifoQueue(), calls, kinds, watch) or repeated_queues.decide(calls, kinds, watch)
 
 
 def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:

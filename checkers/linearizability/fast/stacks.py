@@ -47,6 +47,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.histories.columns import counting, filled, first_from, largest, shorter, sort_by, zeros
 from splitbrain.kernels.runtime import kernel, part
 
+from ...models.queues import Stack
 from ..outcome import Refutation, Undecided
 from .by_value import gather
 from .containers import LOOKS, NONE, Contents, Words, core, free_gaps, is_made_up, seen_last
@@ -76,9 +77,9 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
         return outcome
-    from . import repeated_stacks  # noqa: PLC0415 - most values are unique
+    from . import lost_values, repeated_stacks  # noqa: PLC0415 - most values are unique
 
-    return repeated_stacks.decide(calls, kinds, watch)
+    return lost_values.refute(Stack(), calls, kinds, watch) or repeated_stacks.decide(calls, kinds, watch)
 
 
 def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:

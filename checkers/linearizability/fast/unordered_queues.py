@@ -25,7 +25,8 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.columns import zeros
 from splitbrain.kernels.runtime import kernel, part
 
-from ..outcome import Refutation
+from ...models.queues import Queue
+from ..outcome import Refutation, Undecided
 from .by_value import gather
 from .containers import COMES, LEAVES, LOOKS, NEVER, NONE, Contents, Words, free_gaps
 from .crashed_removals import Steps, settled
@@ -45,6 +46,15 @@ _MADE_UP, _EMPTY = 0, -1
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     """Decide one unordered queue, or report why the algorithm doesn't apply."""
+    outcome = _of_unique_values(calls, kinds, watch)
+    if not isinstance(outcome, Undecided):
+        return outcome
+    from . import lost_values  # noqa: PLC0415 - most queues are decided by now
+
+    return lost_values.refute(Queue(), calls, kinds, watch) or outcome
+
+
+def _of_unique_values(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     contents = gather(calls, kinds, Words("enqueue", "dequeue"), watch)
     if not isinstance(contents, Contents):
         return contents

@@ -101,7 +101,7 @@ def _youngest(items: tuple[Hashable, ...], value: Hashable | None) -> int | None
 
 
 def _largest(items: tuple[Hashable, ...], value: Hashable | None) -> int | None:
-    largest = max(range(len(items)), key=lambda place: _rank(items[place]))
+    largest = max(range(len(items)), key=lambda place: rank(items[place]))
     return largest if value in (None, items[largest]) else None
 
 
@@ -111,7 +111,7 @@ def _any(items: tuple[Hashable, ...], value: Hashable | None) -> int | None:
     return items.index(value) if value in items else None
 
 
-def _rank(number: Any) -> tuple[float, int]:
+def rank(number: Any) -> tuple[float, int]:
     """Return a sort key for the identity of a number. That of a float is its tag and its digits."""
     if not isinstance(number, tuple):
         return number, 0

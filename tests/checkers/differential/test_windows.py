@@ -1,4 +1,4 @@
-"""Windows and shortfalls against the oracle: what they refute is invalid, and only that has such a proof."""
+"""Windows and counts against the oracle: what they refute is invalid, and only that has such a proof."""
 
 import itertools
 import json
@@ -14,7 +14,7 @@ from splitbrain.checkers.budget import Watch
 from splitbrain.checkers.linearizability import check
 from splitbrain.checkers.linearizability.calls import FOREVER
 from splitbrain.checkers.linearizability.explain import earliest
-from splitbrain.checkers.linearizability.fast import banks, shortfalls
+from splitbrain.checkers.linearizability.fast import banks, counter_bounds, lost_values, shortfalls
 from splitbrain.checkers.linearizability.outcome import Decided, Undecided
 from splitbrain.checkers.linearizability.search import near_dead_end
 from splitbrain.checkers.verifier.verify import verify
@@ -134,3 +134,38 @@ def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, count):
             assert answer.holds is False, proof
             added_up += "Nothing is refuted" in answer.reason
     assert added_up > count / 10
+
+
+CONTAINERS = ["fifo-queue", "queue", "stack", "priority-queue"]
+COUNTED = [*CONTAINERS, *(f"{name}, unique values" for name in CONTAINERS), "counter", "counter, growing"]
+
+
+@pytest.mark.parametrize("count", [30, pytest.param(1_500, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("name", COUNTED)
+def test_what_counting_refutes_is_invalid_and_its_proof_holds(name, count, monkeypatch):
+    def decide(calls, kinds, model, _initial, budget, **_):
+        refute = counter_bounds.refute if "counter" in name else partial(lost_values.refute, model)
+        refutation = refute(calls, kinds, Watch(budget))
+        return NOTHING_FOUND if refutation is None else Decided(refutation, "necessary-conditions")
+
+    kinds = {proof["kind"] for proof in refuted_only_by(decide, name, 3 * count, monkeypatch)}
+    assert kinds == {"bounds" if "counter" in name else "lost-values"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [30, pytest.param(400, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("name", COUNTED)
+def test_no_count_of_a_valid_history_is_accepted_as_a_proof(name, count):
+    counted = 0
+    for history, assumed in valid_histories(name, count):
+        pairs = list(itertools.product([None, *history.invoke], history.invoke))
+        if "counter" in name:
+            proofs = [{"kind": "bounds", "earlier": earlier, "later": later} for earlier, later in pairs]
+        else:
+            alone = [{"kind": "lost-values", "gone": [list(pair)]} for pair in pairs]
+            true = [each for each in alone if "Nothing is refuted" in verify(assumed | each, history).reason]
+            proofs = [*alone, {"kind": "lost-values", "gone": 2 * [each["gone"][0] for each in true]}]
+        for answer in (verify(assumed | proof, history) for proof in proofs):
+            assert answer.holds is False, answer
+            counted += "Nothing is refuted" in answer.reason
+    assert counted > count / 10

@@ -100,7 +100,7 @@ TYPES = {
         [done(0, "enqueue", 1), read(1, 1, "dequeue"), read(2, 1, "dequeue")],
         (
             "dequeue -> 1 (process 1, position 2) and dequeue -> 1 (process 2, position 4) both removed"
-            " a value that was inserted once."
+            " a value that had been inserted once by then."
         ),
     ),
     "a queue that shows what is gone": (
