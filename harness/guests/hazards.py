@@ -48,6 +48,11 @@ class Inspection:
     remarks: list[str] = field(default_factory=list)
     _refused: dict[str, str] = field(default_factory=dict)
 
+    @property
+    def is_refused(self) -> bool:
+        """Whether a hazard has been found that was not accepted."""
+        return bool(self._refused)
+
     def found(self, hazard: str, harm: str) -> None:
         """Note a hazard. `harm` is a clause that says what would happen."""
         if hazard in self.accepted:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect as introspection
 import re
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..errors import meant
@@ -35,7 +36,16 @@ SOURCES = ("SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS", "SHOW SLAVE STATUS")
 
 
 def connect(pymysql: Any, endpoint: Endpoint, *, usual: Mapping[str, Any], fixed: Mapping[str, Any]) -> Any:
-    """Connect with the options of a URL, which override the `usual` ones and not the `fixed` ones."""
+    """Connect to the first host that answers. The URL's options override the `usual`, and not the `fixed`."""
+    *earlier, last = endpoint.hosts
+    for host, port in earlier:
+        with suppress(pymysql.OperationalError):
+            return _connect(pymysql, replace(endpoint, host=host, port=port), usual, fixed)
+    chosen = replace(endpoint, host=last[0], port=last[1]) if earlier else endpoint
+    return _connect(pymysql, chosen, usual, fixed)
+
+
+def _connect(pymysql: Any, endpoint: Endpoint, usual: Mapping[str, Any], fixed: Mapping[str, Any]) -> Any:
     given = {"host": endpoint.host, "port": endpoint.port, "user": endpoint.user}
     given |= {"database": endpoint.database, "unix_socket": endpoint.socket}
     options = {
@@ -119,5 +129,7 @@ def inspect(ask: Ask, inspection: Inspection) -> None:
             inspection.check_connections(of_account - others, "max_user_connections")
     with inspection.looking_for(QUOTA, "whether the account has an hourly quota"):
         grants = " ".join(text for (text,) in ask("SHOW GRANTS"))
+        with suppress(Exception):  # MySQL 8 shows limits only here
+            grants += ask("SHOW CREATE USER CURRENT_USER()")[0][0]
         if quota := re.search(r"MAX_(QUERIES|UPDATES|CONNECTIONS)_PER_HOUR [1-9]\d*", grants):
             inspection.found(QUOTA, f"we would use up the account's {quota[0]}, for all who share it")

@@ -285,7 +285,9 @@ def visit(
         guest = Guest(record.guest, primary, None if replica is None else Side(engine, replica, stack))
         guest.inspect(accepted)
         if reference and not is_temporary(engine, endpoint):
-            with suppress(OSError, RuntimeError):  # `--clean` finds the tables without a record, too
+            with suppress(
+                OSError, RuntimeError, ImportError
+            ):  # `--clean` finds the tables without a record, too
                 record.claim()
                 record.has_data, record.was_found = True, engine.in_a_file  # a path can't lead elsewhere
                 record.save()
@@ -314,7 +316,8 @@ def _hangup_as_interrupt() -> Iterator[None]:
         signal.signal(signal.SIGHUP, signal.SIG_IGN)
         raise KeyboardInterrupt
 
-    if current_thread() is not main_thread() or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
+    can_hear = hasattr(signal, "SIGHUP") and current_thread() is main_thread()
+    if not can_hear or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         yield  # as under nohup
         return
     signal.signal(signal.SIGHUP, interrupt)

@@ -139,7 +139,9 @@ class _Stepper:
         self._replica_seconds = REPLICA_SECONDS if careful else max(REPLICA_LAG_SECONDS, self._patience)
         self._releases: list[float] = []
         """When a transaction gave up locks."""
-        self._is_deadlocked, self._deviation = False, ""
+        self._deadlocked: set[Future[Answer]] = set()
+        """The statements that were all blocked at once, when no transaction could go on."""
+        self._deviation = ""
         self._lines: list[Line] = []
         self._entries: list[dict[str, Any]] = []
         self._transactions = []
@@ -174,7 +176,7 @@ class _Stepper:
                 turns.remove(ready)
                 self._take_turn(ready)
             elif wait(blocked, STALL_SECONDS, FIRST_COMPLETED).done:
-                self._is_deadlocked = len(blocked) > 1
+                self._deadlocked = set(blocked) if len(blocked) > 1 else self._deadlocked
             else:
                 raise next(iter(blocked.values())).connection.stalled()
         afterwards = self._read_finally(observer)
@@ -247,9 +249,9 @@ class _Stepper:
     def _check_answer(self, own: _Transaction, answer: Future[Answer], *, resumes: bool) -> None:
         """Note if an answer shows that the trial has left its plan."""
         error = str(answer.exception() or "")
-        if error and self._is_deadlocked:
-            self._is_deadlocked = False  # any way to end a deadlock will do
-        elif TIMED_OUT.search(error):
+        if error and answer in self._deadlocked:
+            return  # any way to end a deadlock will do
+        if TIMED_OUT.search(error):
             self._upset("a statement timed out before the other transactions had had their turns")
         elif resumes and not CONFLICT.search(error) and not self._was_released(own):
             self._guest.blocking.note(time.monotonic() - own.sent_at)

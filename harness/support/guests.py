@@ -66,6 +66,11 @@ class Endpoint:
         return self.path.removeprefix("/")
 
     @property
+    def hosts(self) -> list[tuple[str, int | None]]:
+        """Each host of the URL's list, with its port."""
+        return [_host_and_port(each) for each in self.address.split(",")]
+
+    @property
     def socket(self) -> str:
         """The path of the Unix socket that the URL names, if it does."""
         if self.scheme == "unix":

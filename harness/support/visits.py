@@ -6,7 +6,6 @@ holds a lock on it, so a file without a lock is that of a run which has died.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 from contextlib import suppress
@@ -61,6 +60,8 @@ class Visit:
 
     def claim(self) -> bool:
         """Take the lock, and return whether it was free. Raises OSError if the folder can't be written."""
+        import fcntl  # noqa: PLC0415  Windows lacks it, and can report on a witness of `splitbrain sql`
+
         visits_folder().mkdir(0o700, parents=True, exist_ok=True)
         lock = self._path.with_suffix(".lock").open("ab")
         try:

@@ -19,6 +19,8 @@ from splitbrain.main import main
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.store.directory import is_run
 
+from ..servers.own_servers import dead_port
+
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 SEEDED = '[[tests]]\nsystem = "kv"\nbug = "ack-before-sync"\n'
 
@@ -82,8 +84,9 @@ def test_a_cluster_that_is_not_there_is_a_mistake(tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("splitbrain.campaign.cluster.FIRST_WORKER_SECONDS", 1)
     (tmp_path / "night.toml").write_text(f"runs = 60\nseed = 0\n{SEEDED}")
-    assert main(["campaign", "night.toml", "--cluster", "tcp://127.0.0.1:9"]) == 64
-    assert "There is no Dask cluster with workers at tcp://127.0.0.1:9" in capfd.readouterr().err
+    with dead_port() as port:
+        assert main(["campaign", "night.toml", "--cluster", f"tcp://127.0.0.1:{port}"]) == 64
+    assert f"There is no Dask cluster with workers at tcp://127.0.0.1:{port}" in capfd.readouterr().err
 
 
 class Processes:

@@ -171,3 +171,19 @@ def test_a_replica_that_lags_convicts_no_running_system_but_two_that_diverge_do(
     checked = CheckResult("g-set", False, "anomalies", violation.summary, [violation])
     [check, *_] = judge_facts(facts(traffic(), changed=ENDPOINTS, ending=ending(healed=33)), [checked]).checks
     assert (check.valid, "A replica lags" in check.reason) == (valid, lags)
+
+
+@pytest.mark.parametrize(("frozen", "missing"), [({"n2"}, []), (set(NODES), ["stop-10"])])
+def test_on_a_starved_machine_a_hang_counts_only_if_other_endpoints_answered(frozen, missing):
+    attempts = [
+        Attempt(
+            node=name, f="read", invoked=ns(began), ended=ns(13 if is_held else began + 0.01), status="ok"
+        )
+        for began in (step / 10 for step in range(400))
+        for name in NODES
+        for is_held in [name in frozen and 10.5 <= began < 13]
+    ]
+    starved = ending(healed=33, starved="it was busy")
+    gates = judge_facts(facts(attempts, faults=[command(10)], changed=ENDPOINTS, ending=starved)).gates
+    [gate] = [gate for gate in gates if gate.gate == "faults-took-effect"]
+    assert sorted(gate.observed.get("missing", ())) == missing

@@ -8,14 +8,16 @@ import pytest
 from splitbrain.sql.engines import MySQL, PostgreSQL, SQLite
 from splitbrain.sql.guest import visit
 from splitbrain.sql.stepper import step_through
-from splitbrain.sql.trials import ANOMALY_OF_SHAPE, SHAPES
+from splitbrain.sql.trials import ANOMALY_OF_SHAPE
 from splitbrain.sql.witnesses import finding_of
 from splitbrain.support.guests import Endpoint
 
-from ..servers.own_servers import proxy, servers
+from ..servers.own_servers import dead_port, proxy, servers
 
-DIRTY_WRITE = SHAPES[0]
-REPEATED_READ = next(shape for shape, anomaly in ANOMALY_OF_SHAPE.items() if anomaly == "non-repeatable-read")
+DIRTY_WRITE, REPEATED_READ, LOST_UPDATE = (
+    next(shape for shape, own in ANOMALY_OF_SHAPE.items() if own == anomaly)
+    for anomaly in ("G0", "non-repeatable-read", "lost-update")
+)
 
 
 def test_a_write_that_is_overtaken_because_it_is_slow_does_not_count():
@@ -31,6 +33,23 @@ def test_a_write_that_is_overtaken_because_it_is_slow_does_not_count():
         assert not step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table, careful=True).deviation
         engine.seconds = 0.05 + 3 * guest.blocking.patience(careful=True)
         assert "so slow" in step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table).deviation
+
+
+def test_a_timeout_counts_only_as_the_end_of_a_deadlock():
+    class Impatient(SQLite):
+        seconds = 0
+
+        def execute(self, db, cursor, statement):
+            if self.seconds and statement.startswith("UPDATE"):
+                time.sleep(self.seconds)
+                raise TimeoutError("lock timeout")
+            return super().execute(db, cursor, statement)
+
+    engine = Impatient()
+    with visit(engine, Endpoint.parse("sqlite:")) as guest:
+        engine.seconds = 0.3 + 4 * guest.blocking.patience(careful=False)
+        assert not step_through(guest, "SERIALIZABLE", LOST_UPDATE, guest.table).deviation
+        assert "timed out" in step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table).deviation
 
 
 @pytest.mark.slow
@@ -63,8 +82,9 @@ def test_a_small_pool_withholds_the_pass(splitbrain, postgresql, size, untried):
 
 
 @pytest.mark.nightly
-def test_mariadb_tells_who_is_blocked(mariadb):
-    with visit(MySQL(), Endpoint.parse(f"mariadb://test@127.0.0.1:{mariadb}/test")) as guest:
+def test_mariadb_is_found_in_a_list_of_hosts_and_tells_who_is_blocked(mariadb):
+    url = "mariadb://test@127.0.0.1:{},127.0.0.1:{}/test?connect_timeout=5"
+    with dead_port() as dead, visit(MySQL(), Endpoint.parse(url.format(dead, mariadb))) as guest:
         recording = step_through(guest, "READ COMMITTED", DIRTY_WRITE, guest.table, careful=True)
         assert (bool(guest.blocking.query), recording.deviation) == (True, "")
     assert "blocks" in [line.comment for line in recording.script.lines]

@@ -31,7 +31,16 @@ from .attempts import Track, commonest_errors
 from .facts import Span
 from .objections import Doubt
 from .shares import Share, chance_of_rise
-from .thresholds import CLEAR_RISE, HANG_FACTOR, MIN_HANG, MIN_REFUSALS, MIN_WINDOW, SETTLE, STALL_FACTOR
+from .thresholds import (
+    ANSWERS_BESIDE_A_HANG,
+    CLEAR_RISE,
+    HANG_FACTOR,
+    MIN_HANG,
+    MIN_REFUSALS,
+    MIN_WINDOW,
+    SETTLE,
+    STALL_FACTOR,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -212,25 +221,33 @@ def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
     """Return whether an operation took far longer than any without a fault, or all stood still for long."""
     undisturbed = _undisturbed(facts, track)
     usual = [attempt.ended - attempt.invoked for attempt in undisturbed]
-    if not usual or (facts.ending is not None and facts.ending.starved):
+    if not usual:
         return False
-    span, typical = _span(facts, fault), median(usual)
+    span, typical = _span(facts, fault), round(median(usual))
     unheard_of, long = (
         max(MIN_HANG, HANG_FACTOR * max(usual)),
         max(MIN_HANG + typical, STALL_FACTOR * typical),
     )
     # The first operations also connect, so they are no sign of a habit.
     connected = min(attempt.ended for attempt in undisturbed)
-    has_habit = any(each.ended - each.invoked >= long for each in undisturbed if each.invoked >= connected)
+    habit = [each for each in undisturbed if each.invoked >= connected and each.ended - each.invoked >= long]
     for attempt in track.invoked_during(*span):
-        end = min(attempt.ended, span.end)
-        if end - attempt.invoked >= unheard_of:
+        wait = Span(attempt.invoked, min(attempt.ended, span.end))
+        if wait.end - wait.start < min(unheard_of, long) or _may_be_ours(facts, attempt.node, wait):
+            continue
+        meanwhile = track.within(wait.start + typical, wait.end - typical)
+        stood_still = len(habit) < MIN_REFUSALS and not any(other.served for other in meanwhile)
+        if stood_still or wait.end - wait.start >= unheard_of:
             return True
-        if end - attempt.invoked >= long and not has_habit:
-            others = track.within(round(attempt.invoked + typical), round(end - typical))
-            if not any(other.served for other in others):
-                return True
     return False
+
+
+def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
+    """Return whether this machine was starved, and other endpoints don't show that it ran during a wait."""
+    if facts.ending is None or not facts.ending.starved:
+        return False
+    meanwhile = facts.attempts.all.within(wait.start, wait.end - MIN_WINDOW)  # not those that woke with it
+    return sum(other.node != node for other in meanwhile) < ANSWERS_BESIDE_A_HANG
 
 
 def _load_failed(facts: Facts, fault: FaultRecord) -> bool:

@@ -62,7 +62,8 @@ class S3Guest(S3Servers):
             rules = [rule for kind in NOTIFICATIONS for rule in targets.get(kind, ())]
             if "EventBridgeConfiguration" in targets or any(map(self._covers, rules)):
                 inspection.found(CHANGE_FEED, "the bucket would send a notification for each of our objects")
-        self._check_right_to_delete(db, inspection)
+        if not inspection.is_refused:  # even a deletion of nothing may be notified
+            self._check_right_to_delete(db, inspection)
 
     def _check_right_to_delete(self, db: Any, inspection: Inspection) -> None:
         """Delete a key that doesn't exist, in a way that leaves no delete marker."""

@@ -1,6 +1,7 @@
 """Each way in which we could reach others is avoided, or refused before the first write."""
 
 import signal
+from contextlib import nullcontext
 
 import pytest
 
@@ -165,6 +166,14 @@ def test_sql_leaves_nothing_either_while_a_standby_is_away(splitbrain, server):
         server.ask("SELECT pg_reload_conf()")
 
 
+@pytest.mark.needs("pgbouncer")
+def test_a_pooler_may_stand_in_between(splitbrain, server):
+    ended = splitbrain(
+        "run", "postgresql", "--at", server.pooled(), "--workload", "list-append", *BRIEFLY, "--json"
+    )
+    assert (ended.json["valid"] is not False, ended.json["checks"][0]["valid"]) == (True, True), ended
+
+
 def test_a_list_of_hosts_is_left_to_libpq(splitbrain, server):
     with dead_port() as port:
         url = (
@@ -305,3 +314,50 @@ def test_a_bucket_that_locks_objects_is_refused_and_what_stays_is_named(splitbra
         True,
         False,
     )
+
+
+@pytest.mark.parametrize(
+    ("answers", "hazard"),
+    [
+        ({}, None),
+        ({"get_object_lock_configuration": 403}, "object-lock"),
+        (
+            {"get_bucket_replication": {"ReplicationConfiguration": {"Rules": [{"Status": "Enabled"}]}}},
+            "bucket-replication",
+        ),
+        (
+            {
+                "get_bucket_replication": {
+                    "ReplicationConfiguration": {"Rules": [{"Status": "Enabled", "Prefix": "a/"}]}
+                }
+            },
+            None,
+        ),
+        ({"get_bucket_notification_configuration": {"QueueConfigurations": [{}]}}, "change-feed"),
+        ({"get_bucket_versioning": {"Status": "Enabled"}, "list_object_versions": 403}, "undeletable"),
+        ({"delete_object": 403}, "undeletable"),
+    ],
+)
+def test_a_buckets_configuration_is_inspected(answers, hazard):
+    """MinIO takes such rules only with a second store or a queue, and rights only from its own client."""
+    from botocore.exceptions import ClientError
+
+    from splitbrain.errors import UsageError
+    from splitbrain.guests.hazards import Inspection
+    from splitbrain.servers.attached.s3 import S3Guest
+    from splitbrain.support.guests import Endpoint
+
+    class Store:
+        def __getattr__(self, call):
+            def answer(**_):
+                if isinstance(found := answers.get(call, 501), int):
+                    raise ClientError({"ResponseMetadata": {"HTTPStatusCode": found}}, call)
+                return found
+
+            return answer
+
+    guest, inspection = S3Guest(), Inspection(Endpoint.parse("http://store/shop"), connections=9)
+    guest.guest_prefix = "splitbrain_0123456789ab_"
+    guest.inspect_as_guest(Store(), inspection)
+    with pytest.raises(UsageError, match=rf"--accept {hazard}\.$") if hazard else nullcontext():
+        assert inspection.conclude() == []
