@@ -82,7 +82,7 @@ def story_of(replay: Path) -> str:
 
 
 def folder_of(finding: Finding) -> Path | None:
-    """Return the smallest run of a finding. Earlier releases kept none beside a shrunk replay file."""
+    """Return the smallest run of a finding, if the store has one to go with its replay."""
     if not finding.replay.is_dir():
         return run_of_replay(finding.replay)
     return next(reversed(shrunk_runs(finding.replay)), finding.replay)

@@ -3,14 +3,17 @@
 import datetime as dt
 import json
 import shutil
+from pathlib import Path
 
 import pytest
 
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal
+from splitbrain.campaign.journal import Journal, fold_journal
 from splitbrain.campaign.summary import summarise
+from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
 from splitbrain.findings.marks import change_remark
+from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.search.extent import LEAST_RUNS
@@ -209,3 +212,72 @@ def test_the_page_says_how_far_a_test_looked(conclude):
 def test_the_verdict_counts_the_runs_that_were_unknown(conclude):
     summary = conclude(VALID, VALID, {"verdict": "unknown", "reason": "a stall"}, plan='faults = "kill"\n')
     assert summary["reason"].startswith("No violation in 3 runs. 1 of the runs was UNKNOWN.")
+
+
+def earlier(*changes, tonight=None):
+    """Return what gives a store `LOST` from a week ago, these nights since, and tonight's replay."""
+
+    def before(store):
+        keep(store, "raft/old", LOST, "")
+        record = json.loads((store / "raft/old/run.json").read_text())
+        (store / "raft/old/run.json").write_text(
+            json.dumps({**record, "started": "2026-11-14T00:00:00+00:00"})
+        )
+        nights = [
+            Night(finding=LOST_ID, campaign=f"{day}", started=f"2026-11-{day}T00:00:00+00:00", change=change)
+            for day, change in enumerate(changes, 15)
+        ]
+        if tonight:
+            (name,) = (folder.name for folder in store.glob("campaigns/*"))
+            fields = {"campaign": name, "started": NOW.isoformat(), "reason": "Replayed.", "tries": 3}
+            nights.append(Night(finding=LOST_ID, change=tonight, **fields))
+        record_nights(store, nights)
+
+    return before
+
+
+@pytest.mark.parametrize(
+    ("nights", "replay", "run", "code", "told"),
+    [
+        (["new"], "still failing", VALID, 1, "still failing"),
+        (["new"], "gone", VALID, 0, "gone since 2026-11-21"),
+        (["new"], "gone", LOST, 1, "still failing"),
+        (["new"], "not seen", VALID, 0, "not seen in 3 tries"),
+        (["new"], "not replayed", VALID, 0, "not replayed"),
+        (["new", "not seen"], "not seen", LOST, 1, "still failing"),
+        (["new", "gone"], None, LOST, 1, "returned after it was gone on 2026-11-16"),
+        (["new", "gone"], "returned", VALID, 1, "returned after it was gone on 2026-11-16"),
+        (["new", "gone", "returned"], "still failing", VALID, 1, "still failing, returned after"),
+        (["new", "gone"], None, VALID, 0, None),
+    ],
+)
+def test_a_night_tells_what_became_of_an_earlier_finding(conclude, nights, replay, run, code, told):
+    summary = conclude(run, before=earlier(*nights, tonight=replay))
+    assert summary["exit_code"] == code
+    assert [each["told"][: len(told)] for each in summary["findings"]] == ([told] if told else [])
+    assert (told or "No violation") in render_campaign(summary)
+    assert (told or "No finding is new") in render_campaign_page(summary)
+
+
+@pytest.mark.parametrize("what", [f'finding = "{LOST_ID}"', 'system = "raft"\nkind = "LC"'])
+def test_a_known_finding_whose_replay_fails_does_not_fail_the_night(conclude, what):
+    plan = KNOWN.format(what=what, until="2026-11-21")
+    summary = conclude(VALID, plan=plan, before=earlier("new", tonight="still failing"))
+    assert summary["exit_code"] == 0
+    assert summary["findings"][0]["told"].startswith("still failing, known until")
+
+
+def test_a_torn_line_costs_no_later_night(tmp_path):
+    night = Night(finding=LOST_ID, started="", change="new")
+    (tmp_path / NIGHTS).parent.mkdir()
+    (tmp_path / NIGHTS).write_text('{"finding": "ra')
+    record_nights(tmp_path, [night])
+    assert read_nights(tmp_path) == [night]
+
+
+def test_a_folded_journal_is_smaller_and_counts_the_same(conclude, tmp_path):
+    summary = conclude(LOST, {"verdict": "invalid", "findings": (LOST_ID,)}, *[VALID] * 7)
+    (before,) = findings_of_store(tmp_path / "store")
+    assert fold_journal(Path(summary["folder"])) > 0
+    assert findings_of_store(tmp_path / "store") == [before]
+    assert (before.runs, before.of) == (2, 10)

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import UsageError
+from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
 from splitbrain.replay.file import read_replay, read_with_code
 from splitbrain.report.simulated_failure import write_failure
@@ -87,6 +88,14 @@ def test_what_is_shrunk_from_the_copy_still_finds_a_working_copy(shape):
     assert "/code/" in read_replay(RUN / "small.json").case.system
     write_system(Path("src"), shape, DURABLE)
     assert read_replay(RUN / "small.json").case.system.startswith(str(Path.cwd() / "src"))
+
+
+def test_a_finding_that_an_earlier_release_shrank_takes_the_copy_in_one_of_its_runs(shape):
+    run = shutil.copytree(RUN, "store/forgetful/run")
+    (finding,) = findings_of_store(Path("store"))
+    Path("store/findings").mkdir()
+    file = Path(shutil.copy(RUN / "replay.json", f"store/findings/{finding.id}.json"))
+    assert read_replay(file).case.system.startswith(str(Path(run, "code").resolve()))
 
 
 def test_a_shrunk_run_replaces_no_folder_of_the_user(shape):

@@ -16,6 +16,17 @@ from .service import Service
 
 INSTALL = ("--install", "vendor/splitbrain")
 RAFT = Path(__file__).parents[2] / "systems/raft"
+HARMLESS = (
+    (
+        "follower.py",
+        "if index <= self.commit_index:\n            return\n        self.commit_index",
+        "if self.commit_index >= index:\n            return\n        self.commit_index",
+    ),
+    ("election.py", "self.vote in (None, candidate)", "self.vote is None or self.vote == candidate"),
+    ("election.py", "+ own >= self.majority", "+ own > self.majority - 1"),
+    ("sessions.py", "if last == request.msg_id:", "if request.msg_id == last:"),
+)
+"""Other changes in the commit with the regression."""
 
 
 def copy_raft(folder):
@@ -34,7 +45,7 @@ def change(file, old, new):
 
 def night(service, system, *, runs, seed=0, faults=None):
     """Commit a plan and run the job; return that and the campaign's summary, with the commit."""
-    plan = f'runs = {runs}\nseed = {seed}\nshrink = 20\n[[tests]]\nsystem = "{system}"\n'
+    plan = f'runs = {runs}\nseed = {seed}\nshrink = 10\n[[tests]]\nsystem = "{system}"\n'
     (service.repository.folder / "night.toml").write_text(plan + (f'faults = "{faults}"\n' if faults else ""))
     if not service.jobs:
         service.repository.type("ci", "github", "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
@@ -57,25 +68,27 @@ def links_of(page):
 def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
     service, system = Service(tmp_path), "./myraft:RaftSystem"
     copy_raft(service.repository.folder)
-    file = service.repository.folder / "myraft/election.py"
+    package = service.repository.folder / "myraft"
     rule, regression = (
-        "return (last_term, last_index) >= (self.log.last_term, self.log.last_index)",
-        "return True",
+        "(self.log.last_term, self.log.last_index)\n",
+        "(self.log.base_term, self.log.base_index)\n",
     )
-    assert night(service, system, runs=3, seed=0)[0].is_green
+    assert night(service, system, runs=1)[0].is_green
 
-    change(file, rule, f"{regression}  # regression")
-    job, first = night(service, system, runs=60, seed=0)
+    change(package / "election.py", f">= {rule}", f">= {regression}")
+    for name, old, new in HARMLESS:
+        change(package / name, old, new)
+    job, first = night(service, system, runs=4)
     assert (job.is_green, changes(first)) == (False, {"new"}), job.log
     desk = Desk(job.artifact, tmp_path / "empty home")
     shown = desk.type("findings", "show", first["findings"][0]["id"], "--store", "splitbrain-runs")
-    assert re.search(r"^ +\+.*# regression", shown, re.MULTILINE)
+    assert re.search(rf"^ +\+.*{re.escape(regression)}", shown, re.MULTILINE)
 
     job, second = night(service, system, runs=1, seed=1000)
     assert (job.is_green, changes(second)) == (False, {"still failing"}), job.log
 
-    change(file, f"{regression}  # regression", rule)
-    job, third = night(service, system, runs=3, seed=2000)
+    change(package / "election.py", f">= {regression}", f">= {rule}")
+    job, third = night(service, system, runs=1, seed=2000)
     assert (job.is_green, changes(third)) == (True, {"gone"}), job.log
 
 

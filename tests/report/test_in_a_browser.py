@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import threading
+import zipfile
 from itertools import combinations
 from pathlib import Path
 
@@ -437,3 +438,27 @@ def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
         lefts = [cell.bounding_box()["x"] for cell in page.locator(".race td:not(:empty)").all()]
         assert [left > lefts[0] for left in lefts] == [False, False, True, True, False]
         assert page.evaluate("document.documentElement.scrollWidth") <= 420
+
+
+@pytest.mark.parametrize("name", ["finding-*.html", "run-*.html"])
+def test_on_a_phone_the_page_fits_and_the_impossible_operation_is_in_view(visit, detected, tmp_path, name):
+    assert main(["serve", "--store", str(detected.parents[1]), "--export", str(tmp_path)]) == 0
+    page = visit(next(tmp_path.glob(name)).as_uri())
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.reload()
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    bar = page.locator(".violation .bar.stuck").bounding_box()
+    assert 0 < bar["x"] + bar["width"] <= 390
+
+
+def test_a_served_finding_can_be_downloaded(visit, detected):
+    with Server(Site(detected.parents[1]), "127.0.0.1", 0) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            page = visit(f"{server.address}finding/raft")
+            with page.expect_download() as download:
+                page.get_by_role("link", name="Download the failure").click()
+            names = zipfile.ZipFile(download.value.path()).namelist()
+        finally:
+            server.shutdown()
+    assert {"run.json", "replay.json"} <= {name.partition("/")[2] for name in names}
