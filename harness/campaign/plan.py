@@ -147,7 +147,7 @@ class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
     """The allowed share of campaigns that report a kept bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
-    """Processor seconds for making the replay of each new finding smaller, once all runs are over."""
+    """Processor seconds for making the replay of each finding smaller, once all runs are over."""
     tests: Annotated[tuple[Entry, ...], Meta(min_length=1)]
     known: tuple[Known, ...] = ()
     canary: tuple[Canary, ...] = ()

@@ -72,7 +72,9 @@ def _explain(
     for each in islice(failing, MAX_FINDINGS):
         name, run = each["id"], each["in_campaign"]["run"]
         try:
-            if seconds and each["simulated"] and Path(each["replay"]).parent != store / SMALLEST:
+            # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
+            is_due = Path(each["replay"]).parent != store / SMALLEST or name in each["nights"][-1]["showed"]
+            if seconds and each["simulated"] and is_due:
                 tell(f"Looking for the smallest run that shows {name}")
                 shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
             if run is not None:

@@ -23,7 +23,13 @@ ALLOWED = frozenset({"file", "cause", "witness", "timeout", "json_output"})
 
 
 def explain_simulated(
-    file: Path, *, cause: bool, page: Path | None, seconds: float | None, json_output: bool
+    file: Path,
+    *,
+    cause: bool,
+    page: Path | None,
+    seconds: float | None,
+    json_output: bool,
+    lines: bool = True,
 ) -> int:
     """Explain a failing replay file or simulated run.
 
@@ -36,11 +42,12 @@ def explain_simulated(
     case = case_to_shrink(file)
     try:
         with Progress() as shown:
-            told = (
-                explain.by_cause(case, file, seconds, shown.futures)
-                if cause
-                else explain.by_lines(case, file, seconds)
-            )
+            if cause:
+                told = explain.by_cause(case, file, seconds, shown.futures)
+            elif lines or json_output:
+                told = explain.by_lines(case, file, seconds)
+            else:  # the ranking misses more often than not (`benchmarks/lines.py`)
+                told = explain.by_story(case, file)
     except UsageError as error:
         raise UsageError(f"{file}: {error}") from error
     if page is not None:

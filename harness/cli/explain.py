@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     help="Find when a simulated failure became inevitable. --timeout limits the search.",
 )
 @click.option(
-    "--lines", is_flag=True, help="Show a simulated failure's story, and the suspicious lines of code."
+    "--lines", is_flag=True, help="Show a simulated failure's story, and guess at the faulty lines."
 )
 @click.option("--key", metavar="K", help="List the operations on this key instead, with node and error.")
 @click.option("--around", type=float, metavar="S", help="With --key: only those nearest to this second.")
@@ -57,8 +57,8 @@ def explain(
     every answer; if unknown, what stopped the search. Exit codes are those of `check`. With --json the
     explanation is the field `explanation`.
 
-    For a replay file, --lines is the default. --cause reruns a simulated failure from many points with other
-    random choices, to find the events that decided it; --witness draws them on a page.
+    For a replay file you get its story, and the handlers behind it. --cause reruns a simulated failure from
+    many points with other random choices, to find the events that decided it; --witness draws them on a page.
     """
     if key is not None:
         return _list_key(without_latest(file), key, around, CheckOptions(**options), json_output=json_output)
@@ -69,7 +69,12 @@ def explain(
 
         seconds = options["timeout"]
         return explain_simulated(
-            without_latest(file), cause=cause, page=witness, seconds=seconds, json_output=json_output
+            without_latest(file),
+            cause=cause,
+            page=witness,
+            seconds=seconds,
+            json_output=json_output,
+            lines=lines,
         )
     from ..report.explanation import paragraph, render_explanation  # noqa: PLC0415  keeps --help fast
 

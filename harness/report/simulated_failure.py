@@ -38,6 +38,22 @@ class Explanation(NamedTuple):
     page: Callable[[], str] = str
 
 
+def by_story(case: RunSpec, file: Path) -> Explanation:
+    """Return the story of a failure and the handlers behind it, as text only.
+
+    Raises:
+        UsageError: the case can't be run, or shows no violation.
+    """
+    located, path = trace_lines(case), shlex.quote(str(file))
+    if not located.assessment.violations:
+        raise UsageError("it violates no property, so there is nothing to explain.")
+    hints = (
+        f"A guess at where to look: splitbrain explain {path} --lines\n"
+        f"When it became inevitable: splitbrain explain {path} --cause"
+    )
+    return Explanation(f"{render_located(located, with_places=False)}\n{hints}", {})
+
+
 def by_lines(case: RunSpec, file: Path, seconds: float | None) -> Explanation:
     """Return the story of a failure and the lines to look at; the document is a verdict with more fields."""
     located = locate(case, seconds=seconds or SECONDS)

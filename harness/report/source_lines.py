@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 import linecache
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND, Effect, Note, Reply
 
 from ..diagnosis.cause.executed import RAISED, HandledEvent, Origin
+from ..findings.fingerprint import nearest
+from ..simulation.check_case import Assessment
 from .narrative.events import RunEvents, read_events
 from .narrative.messages import seconds
 from .narrative.operations import answering
@@ -19,7 +22,7 @@ from .stored_story import Handled, Story
 from .text import DEFAULT_WIDTH, plural, printable, shorten, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from types import CodeType
 
     from ..diagnosis.cause.locate import Located, Place
@@ -40,21 +43,24 @@ class Deciding(NamedTuple):
     origin: Origin
 
 
-def render_located(located: Located, *, width: int = DEFAULT_WIDTH) -> str:
-    """Return the story of a failing run, and where in the code it happened."""
+def render_located(located: Located, *, width: int = DEFAULT_WIDTH, with_places: bool = True) -> str:
+    """Return the story of a failing run, where in the code it happened, and the suspicious places."""
     story = render_narrative(located.case, located.outcome, located.assessment, width=width)
     if not any(step.path for step in located.steps):
         return f"{story}\nNo line can be named: the nodes ran no Python code of their own.\n"
-    parts = [_events(deciding(located), width), _places(located, width)]
+    parts = [_events(deciding(located), width), _places(located, width) if with_places else []]
     return "\n".join([story, *("\n".join([*lines, ""]) for lines in parts if lines)])
 
 
 def story_of_run(located: Located) -> Story:
     """Return what a run keeps of its story."""
-    run, events = (located.case, located.outcome, located.assessment), deciding(located)
+    text = render_narrative(located.case, located.outcome, located.assessment)
+    located = replace(located, assessment=_nearest_to_cause(located.assessment))
+    events = deciding(located)
     handlers = _events(events[-BRIEF_EVENTS:], DEFAULT_WIDTH)
-    text, room = render_narrative(*run), BRIEF_LINES - len(handlers) - 1
-    brief = text if text.count("\n") <= room else render_narrative(*run, height=room)
+    brief, room = text, BRIEF_LINES - len(handlers) - 1
+    if text.count("\n") > room:
+        brief = render_narrative(located.case, located.outcome, located.assessment, height=room)
     return Story(
         text=text,
         brief="\n".join([brief, *handlers]).rstrip(),
@@ -68,6 +74,18 @@ def story_of_run(located: Located) -> Story:
             )
             for each in events
         ),
+    )
+
+
+def _nearest_to_cause(assessment: Assessment) -> Assessment:
+    """Keep only the violation that names the run's finding. The others mostly follow from it."""
+    violations = assessment.violations
+    if not violations:
+        return assessment
+    documents: list[Mapping[str, Any]] = [each.to_json() for each in violations]
+    kept = violations[documents.index(nearest(documents))]
+    return Assessment(
+        [replace(check, violations=[kept]) for check in assessment.checks if kept in check.violations]
     )
 
 

@@ -43,7 +43,7 @@ class Store(Node):
     def wrote_operation(self, request, operation):
         self.reply(request, self.machine.apply(operation))
 """
-IN_TEXT = re.compile(r"^(?:\w+: +| *)(splitbrain [a-z]+\b.*)$|`(splitbrain [a-z]+ [^`]*)`", re.MULTILINE)
+IN_TEXT = re.compile(r"^(?:[\w ]+: +| *)(splitbrain [a-z]+\b.*)$|`(splitbrain [a-z]+ [^`]*)`", re.MULTILINE)
 IN_A_PAGE = re.compile(r'<code>(splitbrain [^<]*)</code>|data-copy="([^"]*)"')
 
 
@@ -70,9 +70,15 @@ def commands_in(text):
 class Desk:
     """A current folder, and a home that remembers which code was allowed."""
 
+    compiled = None
+    """Bytecode for all homes. With `--allow`, each would otherwise take seconds to compile splitbrain."""
+
     def __init__(self, folder, home):
         self.folder, self.home = Path(folder), Path(home)
         self.folder.mkdir(parents=True, exist_ok=True)
+        if self.compiled and not self.home.exists():
+            (self.home / "splitbrain").mkdir(parents=True)
+            (self.home / "splitbrain/compiled").symlink_to(self.compiled)
 
     def at(self, folder):
         return Desk(self.folder / folder, self.home)
@@ -83,7 +89,13 @@ class Desk:
         return subprocess.run(
             ["/bin/sh", "-ec", script],
             cwd=self.folder,
-            env={**os.environ, "PATH": path, "XDG_STATE_HOME": str(self.home), **variables},
+            env={
+                **os.environ,
+                "PYTHONDONTWRITEBYTECODE": "",
+                "PATH": path,
+                "XDG_STATE_HOME": str(self.home),
+                **variables,
+            },
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,

@@ -14,6 +14,7 @@ import pytest
 from .desk import DURABLE, NODE, Desk, commands_in, write_system
 from .service import Service
 
+pytestmark = pytest.mark.timeout(1800)  # the first test waits for the nights that others look at
 INSTALL = ("--install", "vendor/splitbrain")
 RAFT = Path(__file__).parents[2] / "systems/raft"
 HARMLESS = (
@@ -45,7 +46,7 @@ def change(file, old, new):
 
 def night(service, system, *, runs, seed=0, faults=None):
     """Commit a plan and run the job; return that and the campaign's summary, with the commit."""
-    plan = f'runs = {runs}\nseed = {seed}\nshrink = 10\n[[tests]]\nsystem = "{system}"\n'
+    plan = f'runs = {runs}\nseed = {seed}\n[[tests]]\nsystem = "{system}"\n'
     (service.repository.folder / "night.toml").write_text(plan + (f'faults = "{faults}"\n' if faults else ""))
     if not service.jobs:
         service.repository.type("ci", "github", "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
@@ -64,7 +65,7 @@ def links_of(page):
 
 
 @pytest.mark.nightly
-@pytest.mark.timeout(1200)
+@pytest.mark.timeout(3600)
 def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
     service, system = Service(tmp_path), "./myraft:RaftSystem"
     copy_raft(service.repository.folder)
@@ -189,7 +190,6 @@ def test_trends_show_runs_and_findings_by_night(nights):
 
 @pytest.mark.nightly
 @pytest.mark.cluster
-@pytest.mark.timeout(900)
 @pytest.mark.parametrize("provider", ["github", "gitlab"])
 def test_the_job_of_a_system_has_fixed_seeds_on_a_push_and_remembers_at_night(provider, tmp_path):
     service = Service(tmp_path)
@@ -220,7 +220,6 @@ def test_the_job_of_a_system_has_fixed_seeds_on_a_push_and_remembers_at_night(pr
 
 @pytest.mark.nightly
 @pytest.mark.cluster
-@pytest.mark.timeout(600)
 def test_a_real_finding_is_never_called_gone_but_not_seen_in_some_tries(tmp_path):
     desk = Desk(tmp_path / "project", tmp_path / "home")
     system = write_system(desk.folder, "file")

@@ -29,6 +29,7 @@ BUDGETS = {
     ("shrink",): ["--runs", "2"],
     ("findings", "shrink"): ["--time", "1"],
     ("replay", "--search"): ["--time", "10"],
+    ("explain", "--lines"): ["--timeout", "0.5"],
     ("explain", "--cause"): ["--timeout", "0.5"],
 }
 """What is added to a printed command with these words, so that it ends soon."""

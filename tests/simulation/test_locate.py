@@ -1,6 +1,7 @@
 """From a simulated failure to the lines of the system's code."""
 
 import linecache
+import re
 from pathlib import Path
 
 import pytest
@@ -8,11 +9,11 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.diagnosis.cause.executed import LINE, HandledEvent, Visit, execute, is_own
-from splitbrain.diagnosis.cause.locate import locate
+from splitbrain.diagnosis.cause.locate import locate, trace_lines
 from splitbrain.diagnosis.cause.spectrum import Spectrum
 from splitbrain.replay.detect import is_replay_file
 from splitbrain.replay.file import read_replay
-from splitbrain.report.source_lines import deciding
+from splitbrain.report.source_lines import deciding, story_of_run
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 
@@ -98,3 +99,12 @@ def test_lines_are_scored_by_how_well_they_tell_failing_from_passing_runs():
 def test_a_replay_file_is_told_from_a_history(tmp_path, text, expected):
     (tmp_path / "file.json").write_text(text)
     assert is_replay_file(tmp_path / "file.json") is expected
+
+
+@pytest.mark.slow
+def test_the_brief_story_of_a_long_run_fits_a_log_and_keeps_the_evidence_and_the_handlers():
+    story = story_of_run(trace_lines(replay("raft-figure-8").case))
+    assert len(story.brief.splitlines()) <= 36 < len(story.text.splitlines())
+    assert story.brief.startswith("INVALID  Entry ")
+    assert re.search(r">> n\d is elected", story.brief)
+    assert "Election.begin_leadership, " in story.brief

@@ -61,6 +61,7 @@ def trace_lines(case: RunSpec) -> Located:
         HarnessError: a node raised before it was first ready.
     """
     resolved = resolve(case)
+    check_case(case, resolved)
     outcome, steps = execute(case, resolved, trace=True)
     return Located(case, outcome, assess(resolved, outcome), steps, (), 0, 0)
 
