@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..backends.capabilities import LOCAL, NETNS, SIM, STEPS, can
+from ..backends.capabilities import FOREIGN, LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..faults.kinds.connections import strikes_left_out
@@ -103,5 +103,9 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
             break
     runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]
     first = runs[0].read("verdict.json") if runs else None
-    emit(json.dumps(verdict) if json_output else render_search(verdict, first))
+    emit(
+        json.dumps(verdict)
+        if json_output
+        else render_search(verdict, first, is_foreign=can(space.system, FOREIGN))
+    )
     return exit_code(verdict)

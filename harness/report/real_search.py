@@ -36,8 +36,13 @@ def progress_line(*, seconds: float, runs: int, running: int, findings: int, see
     )
 
 
-def render_search(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None) -> str:
-    """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run."""
+def render_search(
+    verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None, *, is_foreign: bool = True
+) -> str:
+    """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run.
+
+    The failure of a system that is not foreign, but has nodes in Python, is shrunk in simulation.
+    """
     width = terminal_width()
     head = headline(verdict, width)
     undecided, reports = _undecided(verdict["undecided"]["reasons"], width)
@@ -54,7 +59,13 @@ def render_search(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = 
     for other in others:
         also += wrap(f"Also found {other['finding']}: {_brief(other['summary'])}", width, rest=GAP)
         also.append(command_line("report", "report", other["run"]))
-    return with_found(head, found, first, [_finding(found, width), also, [*undecided, *reports]], width)
+    return with_found(
+        head,
+        found,
+        first,
+        [_finding(found, width, is_foreign=is_foreign), also, [*undecided, *reports]],
+        width,
+    )
 
 
 def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[str], list[str]]:
@@ -70,7 +81,7 @@ def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[s
     return lines, places
 
 
-def _finding(found: Mapping[str, Any], width: int) -> list[str]:
+def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[str]:
     settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
     how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
     lines = wrap(f"Found {found['finding']} {how}.", width)
@@ -79,7 +90,8 @@ def _finding(found: Mapping[str, Any], width: int) -> list[str]:
         lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]
     else:
         run = found["run"]
-        lines.append(command_line("shrink", "shrink", run))
+        words = ("shrink", run) if is_foreign else ("replay", run, "--on", "sim", "--search")
+        lines.append(command_line("shrink", *words))
     return [
         *lines,
         command_line("repeat", "replay", run),

@@ -264,7 +264,8 @@ def _commands(
         if repeats:
             yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"
         elif real_only:
-            yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
+            if not spec.plan.trials:  # a trial is as small as it gets
+                yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
             yield "Write a report for the maintainers", f"splitbrain report {path} --issue issue"
         else:
             yield (

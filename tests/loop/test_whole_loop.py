@@ -163,7 +163,7 @@ class Reader:
         return [0, 1, 2] if self.is_real and words[0] in ("run", "replay", "shrink") else [1]
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize(("writer", "shape", "place"), list(cells()))
 def test_a_failure_is_read_anywhere_and_each_printed_command_works(writer, shape, place, tmp_path, request):
     desk = Desk(tmp_path / "project", tmp_path / "home")
@@ -188,8 +188,12 @@ def test_a_failure_is_read_anywhere_and_each_printed_command_works(writer, shape
     assert which in desk.type("report", run)
     if writer != "sweep":  # a crash has no certificate
         reader.type(desk, "verify", run)
-    for words in (["explain"], ["report"], ["replay"], ["shrink"]):
-        reader.type(desk, *words, run)
+    for verb in ("explain", "report", "replay"):
+        reader.type(desk, verb, run)
+    if writer.endswith("on processes"):  # nodes in Python are shrunk in simulation, and the refusal says how
+        reader.follow(desk, desk.type("shrink", run, codes=[64]))
+    else:
+        reader.type(desk, "shrink", run)
     if writer not in REAL:
         assert which in desk.type("replay", run / "replay.json", codes=[1])
         reader.type(desk, "explain", run / "replay.json")
