@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from ...backends.base import CLIENTS
 from ...faults.trials import FIRST_TWO_NODES, NAMES_OTHER_KEY
 from ...runner.trials.background import REST_SECONDS
-from ...runner.trials.labels.shapes import shape_of
+from ...runner.trials.labels.shapes import shape_of_result
 from .declared import Declared
 from .grid import Script
 
@@ -189,7 +189,7 @@ class BaselineCall:
     @property
     def result(self) -> tuple[str, str]:
         """Its outcome, and the shape of what it returned. A counter has the same result each time."""
-        return self.record.outcome, shape_of(self.record.result)
+        return self.record.outcome, shape_of_result(self.record.result)
 
     @property
     def effect(self) -> tuple[tuple[str, str], bool]:

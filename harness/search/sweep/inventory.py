@@ -121,44 +121,46 @@ class Inventory:
         )
         for call in made:
             self._add_call(call, operations)
-        for message in (message for log in logs for message in log.between) if made else ():
-            self._add(message, made[0], Status.OUTSIDE)
-            self.has_stray_writes |= message.asker in made[0].rest.workers and self._is_stray(
-                message, made[0]
-            )
+        for log in logs:
+            for message in log.between:
+                self._add(message, made[0], Status.OUTSIDE)
+                if message.asker in made[0].rest.workers and self._is_stray(message, made[0]):
+                    self.has_stray_writes = True
 
     def _add_call(self, call: BaselineCall, operations: Collection[str]) -> None:
-        steps = [message for message in call.messages if message.kind in self._requests]
         rounds: Counter[MessagePoint] = Counter()
         for message in (*call.record.messages, *call.record.others):
             # `sweeps` may name a rival that is no operation of the workload, and so has no steps.
-            is_rivals = message.side == "rival" and call.script.rival in operations
-            if (message.side != "operation" and not is_rivals) or (
-                call.purpose is Purpose.FIRST and not call.may_await(message)
-            ):
-                self._add(message, call, Status.OUTSIDE)
-                continue
-            status = Status.RARE
-            if self._is_stray(message, call):
+            is_of_operation = message.side == "operation" or (
+                message.side == "rival" and call.script.rival in operations
+            )
+            may_be_of_start = call.purpose is Purpose.FIRST and not call.may_await(message)
+            if may_be_of_start or not is_of_operation:
+                status = Status.OUTSIDE
+            elif self._is_stray(message, call):
                 self.has_stray_writes = True
-                names_a_key = message.names_key or NAMES_OTHER_KEY in message.marks
-                is_near = call.may_await(message) or is_right_after(message, steps)
-                if is_rivals or names_a_key or is_near or self._calls_with[message.kind] >= REPEATS:
-                    status = Status.UNSWEPT
-            elif (
-                message.may_write
-                and not is_rivals
-                and call.may_cause(message)
-                and (message.names_key or not call.rest.has(message))
-            ):
-                rounds[message.kind] += 1
-                if rounds[message.kind] > WRITE_ROUNDS:
-                    status = Status.LONG_LOOP
+                status = Status.UNSWEPT if self._may_be_caused(message, call) else Status.RARE
+            else:
+                is_round = (
+                    message.side == "operation" and call.may_cause(message) and _is_own_write(message, call)
+                )
+                rounds[message.kind] += is_round
+                status = Status.LONG_LOOP if is_round and rounds[message.kind] > WRITE_ROUNDS else Status.RARE
             self._add(message, call, status)
 
+    def _may_be_caused(self, message: Message, call: BaselineCall) -> bool:
+        """Return False only for what a slow timer would send: seldom, with no key, and far from a step."""
+        if message.side == "rival" or message.names_key or NAMES_OTHER_KEY in message.marks:
+            return True
+        steps = (other for other in call.messages if other.kind in self._requests)
+        return (
+            self._calls_with[message.kind] >= REPEATS
+            or call.may_await(message)
+            or is_right_after(message, steps)
+        )
+
     def _is_stray(self, message: Message, call: BaselineCall) -> bool:
-        is_periodic = call.rest.has(message) and not message.names_key
-        return message.may_write and message.kind not in self._writes and not is_periodic
+        return _is_own_write(message, call) and message.kind not in self._writes
 
     def _add(self, message: Message, call: BaselineCall, status: Status) -> None:
         at_rest = call.rest.like(message, is_awaited=call.may_await(message))
@@ -234,6 +236,10 @@ class Inventory:
             status = Status.UNREAD if unread in self._unread else Status.UNREAD_OUTSIDE
             entries.append(Entry(unread.asker, unread.asked, unread.protocol, "", size, status))
         return sorted(entries, key=lambda entry: list(Status).index(entry.status))
+
+
+def _is_own_write(message: Message, call: BaselineCall) -> bool:
+    return message.may_write and (message.names_key or not call.rest.has(message))
 
 
 def _sentence_on_unread(link: UnreadLink) -> str:

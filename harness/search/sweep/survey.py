@@ -77,8 +77,13 @@ class Survey:
                 by_behaviour.setdefault(self._behaviour(call), call)
             # A loop may grow with each call. Its longest run has the rounds of all the others.
             longest = max([*by_behaviour.values(), *own], key=_own_writes)
-            ways |= {call.way: Way(call.way) for call in (*by_behaviour.values(), longest)}
-        return list((ways | {call.way: Way(call.way, call) for call in self._at_limits()}).values())
+            ways |= {self._state(call): Way(call.way) for call in (*by_behaviour.values(), longest)}
+        return list((ways | {self._state(call): Way(call.way, call) for call in self._at_limits()}).values())
+
+    def _state(self, call: BaselineCall) -> Script:
+        """Which of the workload's calls were made matters only if they have values."""
+        has_values = any(map(self._calls.takes_value, (*call.way.before, call.name)))
+        return call.way if has_values else replace(call.way, samples=())
 
     def _behaviour(self, call: BaselineCall) -> Hashable:
         messages = filter(call.may_cause, call.messages) if self._is_thorough else call.awaited

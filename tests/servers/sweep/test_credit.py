@@ -30,6 +30,10 @@ def in_chunks(body):
     return [HEAD + b"Transfer-Encoding: chunked\r\n\r\n", *chunks, b"0\r\n\r\n"]
 
 
+def in_a_header(body):
+    return [HEAD + b"X-Job: %s\r\n" % body * bool(body) + b"Content-Length: 0\r\n\r\n"]
+
+
 ENVELOPE = b'{"messages": [], "request": "SERIAL"}', b'{"messages": ["PAYLOAD"], "request": "SERIAL"}'
 
 
@@ -39,6 +43,8 @@ ENVELOPE = b'{"messages": [], "request": "SERIAL"}', b'{"messages": ["PAYLOAD"],
         *((writes, *ENVELOPE) for writes in (in_one_write, head_first, until_closed, in_chunks)),
         (until_closed, b"", b"PAYLOAD"),
         (head_first, b"none", b"PAYLOAD"),
+        (in_a_header, b"", b"PAYLOAD"),
+        (in_one_write, b"[SERIAL]", b"[SERIAL, SERIAL]"),
         (in_one_write, b'{"id":0}', b'{"id":SERIAL}'),
         (in_chunks, b"<Result/>", b"<Result><Body>PAYLOAD</Body></Result>"),
         (head_first, b"\x81\xa1m\x90", b"\x81\xa1m\x91\xb0PAYLOAD"),

@@ -156,7 +156,8 @@ def test_a_write_that_only_the_workloads_own_keys_cause_is_swept_on_those(learn)
 
 
 @pytest.mark.parametrize(
-    ("limit", "title"), [(3, "order after order, order"), (10, "order after 9 times order")]
+    ("limit", "title"),
+    [(2, "order after order"), (3, "order after order, order"), (10, "order after 9 times order")],
 )
 def test_the_last_call_that_a_limit_allows_is_swept(learn, limit, title):
     def program(wire, f, key):

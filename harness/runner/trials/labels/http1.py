@@ -51,7 +51,7 @@ class _Response:
             str(self.head.status_code),
             has_data=self.head.status_code == HTTPStatus.OK and not is_empty,
             values=b" ".join([headers.get(b"location", b""), self.of_request, self.body]),
-            body=bytes(self.body[:MAX_BYTES]),
+            body=b" ".join([*sorted(headers), self.body[:MAX_BYTES]]),  # a job may come in a header
             is_whole=is_whole,
         )
 

@@ -19,16 +19,21 @@ _KEPT_TOKEN = re.compile(r"(?![a-fA-F]{6})(?:[A-Z]?[a-z]{1,12}|[A-Z]{1,12})|0|-1
 _LIST = re.compile(r'("?\?"?)(?:[, ]+\1)+')
 
 
-def shape_of(text: str) -> str:
-    """Return a text with `?` for each value or list of values."""
-    masked = _TOKEN.sub(lambda token: token[0] if _KEPT_TOKEN.fullmatch(token[0]) else "?", text)
-    return _LIST.sub(r"\1", masked)
+def _masked(text: str) -> str:
+    return _TOKEN.sub(
+        lambda token: token[0] if _KEPT_TOKEN.fullmatch(token[0]) else "?", text.replace('":', '" ')
+    )
+
+
+def shape_of_result(text: str) -> str:
+    """Return an operation's result with `?` for each value or list of values, since lists may grow."""
+    return _LIST.sub(r"\1", _masked(text))
 
 
 def digest_of_reply(summary: str, content: bytes) -> str:
     """Return a reply's summary with a digest of its shape, such as `200:3fa9`. Binary data has a size."""
     try:
-        shape = shape_of(content[:MAX_BYTES].decode().replace('":', '" '))
+        shape = _masked(content[:MAX_BYTES].decode())
     except UnicodeDecodeError:
         shape = str(len(content))
     return f"{summary}:{crc32(shape.encode()) & DIGEST_MASK:04x}"
