@@ -201,10 +201,11 @@ def test_a_cache_that_is_filled_twice_before_its_first_hit_is_no_limit(learn):
 def test_late_work_of_the_first_calls_is_not_taken_for_a_periodic_task(learn):
     def program(wire, f, key):
         wire.ask(f"SET {key} 1")
-        wire.state["due"] = True
+        wire.state["ticks"] = 2 if wire.calls[f] == 1 else 1
 
     def tick(wire):
-        if wire.state.pop("due", False):
+        wire.state["ticks"] = wire.state.get("ticks", 0) - 1
+        if wire.state["ticks"] == 0:
             wire.ask("INCR total", peer="worker")
 
     assert learn(program, tick).groups_of("worker > redis: INCR total") == {"order"}
