@@ -52,7 +52,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     if options["resume"]:
         grid = resumed(folder / STATE, digest)
     become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
-    sweep = Sweep(space, steps, grid, folder / STATE, options["first"])
+    sweep = Sweep(space, steps, grid, folder / STATE, options["first"], fails_fast=options["fail_fast"])
     budget = Budget(options["seconds"], options["seeds"], options["jobs"])
     announced: set[str] = set()
     with _sharing_prepared_folders(), LiveLine() as line:

@@ -56,9 +56,15 @@ class PlannedCase(Case):
 
 
 class Sweep:
-    """One sweep of the first workload of `space`. Its grid is written to `file` after every run."""
+    """One sweep of the first workload of `space`. Its grid is written to `file` after every run.
 
-    def __init__(self, space: Space, steps: Steps, grid: Grid, file: Path, seed: int) -> None:
+    If it `fails_fast`, the most promising experiment runs alone, since a finding then needs no second run.
+    """
+
+    def __init__(
+        self, space: Space, steps: Steps, grid: Grid, file: Path, seed: int, *, fails_fast: bool = False
+    ) -> None:
+        self._tries_one_alone = fails_fast
         self.steps, self.grid = steps, grid
         self.is_learning = True
         self.failed_baseline: str | None = None
@@ -142,6 +148,9 @@ class Sweep:
             return experiment.tier, tries, neighbours, not experiment.is_promising, busy_groups[group]
 
         waiting.sort(key=staleness)
+        is_alone, self._tries_one_alone = self._tries_one_alone, False
+        if is_alone and waiting[0].is_promising:
+            return waiting[:1]
         batch = [other for other in waiting if self.steps.may_share_a_run(waiting[0], other)]
         # Where runs keep ending early, a long batch would only withhold experiments from other clusters.
         if any(experiment.group == batch[0].group for experiment in broken):

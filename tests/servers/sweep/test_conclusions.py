@@ -98,9 +98,9 @@ def grid_of(effects, kind=Unsaved):
     return kind(digest="code", experiments=experiments, splitbrain=__version__)
 
 
-def swept(grid, file=Path(), most_runs=200, kind=Model):
+def swept(grid, file=Path(), most_runs=200, kind=Model, **options):
     model = kind({})
-    sweep = Sweep(SPACE, model, grid, file, 0)
+    sweep = Sweep(SPACE, model, grid, file, 0, **options)
     for _ in range(most_runs):
         if (case := sweep.next_case(1.0, may_be_heavy=False)) is None:
             break
@@ -176,6 +176,14 @@ def test_a_promising_experiment_is_tried_first_and_keeps_its_row():
     grid.experiments[-1].is_promising = True
     verdict = swept(grid, most_runs=1)
     assert (verdict["valid"], verdict["grid"][-1]["step"]) == (False, "20")
+
+
+@pytest.mark.parametrize("fails_fast", [True, False])
+def test_a_sweep_that_fails_fast_tries_the_most_promising_experiment_alone(fails_fast):
+    grid = grid_of(["harmless", "seen at once"])
+    grid.experiments[-1].is_promising = True
+    swept(grid, most_runs=1, fails_fast=fails_fast)
+    assert bool(list(grid.confirmed())) == fails_fast
 
 
 def test_an_experiment_that_could_not_be_checked_does_not_hide_behind_another_of_its_kind():
