@@ -23,7 +23,7 @@ from .builder_fast_path import STATUS_OF_TYPE, take_plain
 from .conventions import TRANSACTION, settle
 from .drains import DRAIN, EXHAUSTED, without_drains
 from .errors import HistoryError
-from .function_names import use_usual_names
+from .function_names import decrements, negate, use_usual_names
 from .history import FAIL, INFO, INTEGER_RANGE, NEVER, NO_TIME, OK, WITHOUT_CLOCK, Draft, History
 from .keys import (
     KEYED,
@@ -269,6 +269,7 @@ class HistoryBuilder:
             self._whole_answers.clear()
             remarks.append(kafka.REMARK)
         draft = self._draft
+        subtracting = decrements(draft)
         if data_types and (said := use_usual_names(draft, data_types)):
             remarks.append(said)
         if self._unwraps(keyed, has_tuples=has_tuples):
@@ -278,6 +279,7 @@ class HistoryBuilder:
         elif has_tuples:
             draft.values = [list(value) if type(value) is KeyedTuple else value for value in draft.values]
             draft.results = [list(value) if type(value) is KeyedTuple else value for value in draft.results]
+        negate(draft, subtracting)
         remarks += settle(draft, {name for functions in data_types for name in functions})
         self._keep_wholes()
         self._complete_what_happened()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Self
+
 
 class HistoryError(Exception):
     """A history is malformed or unreadable.
@@ -41,6 +43,21 @@ class Doubt(str):
     """A reader's remark about something that could hide a violation. Its history can't be called valid."""
 
     __slots__ = ()
+
+
+class StatedInitial(str):
+    """A reader's remark on the initial value that a file states beside its operations."""
+
+    __slots__ = ()
+    WORDS = "unless --initial is given, the initial value is that of the file: "
+
+    @classmethod
+    def of(cls, json: str) -> Self:
+        return cls(cls.WORDS + json)
+
+    @property
+    def json(self) -> str:
+        return self.removeprefix(self.WORDS)
 
 
 class Convention(str):

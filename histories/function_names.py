@@ -11,12 +11,14 @@ if TYPE_CHECKING:
 
     from .history import Draft
 
+DECREMENTS = ("decrement", "decr", "dec", "decrby", "subtract")
+"""These are read as `add`, with the sign of their amounts reversed."""
 SYNONYMS = (
     ("write", "put", "set", "store", "update", "assign"),
     ("read", "get", "load", "fetch", "lookup"),
     ("cas", "compareandset", "compareandswap", "compareexchange"),
     ("delete", "del", "deleterange"),
-    ("add", "increment", "incr", "inc", "incrby"),
+    ("add", "increment", "incr", "inc", "incrby", *DECREMENTS),
     ("acquire", "lock", "trylock"),
     ("release", "unlock"),
 )
@@ -37,8 +39,28 @@ def use_usual_names(draft: Draft, data_types: Collection[Collection[str]]) -> st
         return ""
     draft.functions = list(dict.fromkeys(ours))
     draft.f = array("q", (draft.functions.index(ours[number]) for number in draft.f))
-    told = ", ".join(f"{name} as {own}" for name, own in zip(theirs, ours, strict=True) if name != own)
+    told = ", ".join(
+        f"{name} as {own}{' of the negative' * (_plain(name) in DECREMENTS)}"
+        for name, own in zip(theirs, ours, strict=True)
+        if name != own
+    )
     return f"functions were read by their usual names: {told}"
+
+
+def decrements(draft: Draft) -> list[int]:
+    """Return the operations that subtract, before they get their usual name."""
+    numbers = {number for number, name in enumerate(draft.functions) if _plain(name) in DECREMENTS}
+    return [index for index, f in enumerate(draft.f) if f in numbers] if numbers else []
+
+
+def negate(draft: Draft, indices: Collection[int]) -> None:
+    """Make additions of the decrements that were renamed. One without an amount subtracts 1."""
+    for index in indices:
+        amount = draft.values[index]
+        if draft.functions[draft.f[index]] == "add" and (amount is None or type(amount) in (int, float)):
+            draft.values[index] = -1 if amount is None else -amount
+            if amount is not None and draft.results[index] == amount:
+                draft.results[index] = -amount
 
 
 def obstacle(theirs: Collection[str], data_types: Collection[Collection[str]]) -> str | None:

@@ -88,6 +88,21 @@ def read_history(
     )
 
 
+def read_files(
+    files: Sequence[Path],
+    format: Format = "auto",  # noqa: A002 - as above
+    keyed: Keyed = "auto",
+    *,
+    names: Names = OURS,
+    data_types: Collection[Collection[str]] = (),
+    max_memory_mb: float | None = None,
+) -> History:
+    """Read several files as one history, like the logs of a directory that has one for each client."""
+    gathered = _Gathered(f"{files[0]} and {len(files) - 1} more", names, files)
+    gathered.read_all(format, max_memory_mb)
+    return gathered.history(keyed, data_types)
+
+
 def read_log(
     path: str | os.PathLike[str],
     format: Format = "auto",  # noqa: A002 - as above
@@ -115,9 +130,23 @@ class _Gathered:
         self.format = ""
         self._is_unordered = False
 
+    def read_all(self, found: str, max_memory_mb: float | None, *, tolerate_torn: bool = False) -> None:
+        with collection_paused():
+            for file in self.files:
+                with Source(file, max_memory_mb) as source:
+                    try:
+                        self.format = detect(source) if found == "auto" else found
+                        self.read(source)
+                    except TornHistoryError as torn:
+                        if not tolerate_torn:
+                            raise
+                        self.notes.append(f"torn last line dropped (line {torn.line})")
+                    self.notes.extend(source.notes)
+
     def read(self, source: Source) -> None:
         found = self.format
         foreign = found in ("csv", "log") or (found.startswith("json") and NAMED_PROCESS.search(source.head))
+        foreign = foreign or CONDITION.search(source.head)
         if found in _IN_BATCHES and not (foreign or self.names) and (found != "jsonl" or _are_ours(source)):
             for first, entries in _IN_BATCHES[found](source):
                 self.builder.add_all(first, entries)
@@ -183,17 +212,7 @@ def _gathered(
 ) -> _Gathered:
     gathered = _Gathered(os.fspath(path), names, files_of(Path(path)))
     gathered.notes += unread_beside(Path(path))
-    with collection_paused():
-        for file in gathered.files:
-            with Source(file, max_memory_mb) as source:
-                try:
-                    gathered.format = detect(source) if found == "auto" else found
-                    gathered.read(source)
-                except TornHistoryError as torn:
-                    if not tolerate_torn:
-                        raise
-                    gathered.notes.append(f"torn last line dropped (line {torn.line})")
-                gathered.notes.extend(source.notes)
+    gathered.read_all(found, max_memory_mb, tolerate_torn=tolerate_torn)
     return gathered
 
 
@@ -262,7 +281,8 @@ def _scanned(
     try:
         with Source(file, max_memory_mb) as source:
             found = detect(source) if found == "auto" else found
-            scanned = scan_file(source, edn=found == "edn") if found in ("jsonl", "edn") else None
+            is_plain = found in ("jsonl", "edn") and not CONDITION.search(source.head)
+            scanned = scan_file(source, edn=found == "edn") if is_plain else None
     except MemoryLimitError:
         raise
     except HistoryError:  # the general reader may find something wrong earlier in the file
@@ -359,6 +379,8 @@ _READERS = {
 }
 
 NAMED_PROCESS = re.compile(rb'"process"\s*:\s*"(?!nemesis")')
+CONDITION = re.compile(rb'(?i)[":]if[-_]?(absent|not[-_]?exists|missing)\??"?\s*:?\s*true')
+"""A flag that makes a write conditional. The native readers look at no further fields of an invocation."""
 BLANK = rb"[\s,]*"
 JSON_OBJECT = re.compile(rb'\{\s*(?:"[^"\\]*(?:\\.[^"\\]*)*"\s*:|\}|\Z|"[^"]*\Z)', re.DOTALL)
 JSON_ARRAY = re.compile(rb"\[\s*(?:\]|\Z)")

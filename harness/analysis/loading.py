@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.histories import History, HistoryError, Names, read_history
 from splitbrain.histories.readers.names import joined
-from splitbrain.histories.reading import read_entries, read_log
+from splitbrain.histories.reading import read_entries, read_files, read_log
 
 from ..errors import UsageError
 from ..store.recognise import is_run
 from .options import CheckKeywords, CheckOptions, recall
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from splitbrain.histories.dialects.log import Log
 
@@ -58,6 +58,18 @@ def load(source: HistorySource, options: CheckOptions) -> History:
         HistoryError: the source is not a history, or not under these options.
     """
     return interpreted(_read(source, options), options)
+
+
+def read_together(paths: Sequence[Path], options: CheckOptions) -> History:
+    """Read several files as one history. The options' interpretations are not yet applied."""
+    return read_files(
+        paths,
+        options.file_format,
+        options.keyed,
+        names=_names(options),
+        data_types=_data_types(options),
+        max_memory_mb=options.max_memory,
+    )
 
 
 def load_log(path: Path, options: CheckOptions) -> Log:

@@ -45,6 +45,7 @@ BLIND_WRITES = frozenset(
 """Operations that change the state, and observe nothing unless they return something of their own."""
 READ_ACTIONS = frozenset({"r", "read"})
 ACKNOWLEDGEMENTS: tuple[Any, ...] = (None, "ok", "OK")
+ECHOES = "If an add returns the counter, and not its own amount, use --rename add=add-and-get."
 EMPTY: tuple[Any, ...] = (None, [], "", {})
 
 
@@ -55,6 +56,8 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
         if len(history) == 1 or (not never and _is_jepsens_counter(history, model)):
             return valid, ["No read was tried, so nothing was observed and this verdict says little."]
         untested = "No read succeeded"
+        if model.name == "counter" and history.log is not None and any(history.results):
+            never = f"{never} {ECHOES}".lstrip()
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
     elif len(history) > 1 and _has_no_total_to_compare(history, model, valid):

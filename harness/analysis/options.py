@@ -199,9 +199,10 @@ def load_reading(path: Path) -> str:
     """
     from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for
 
-    from ..support.typed_json import load_text  # noqa: PLC0415  as above
+    from ..support.typed_json import load_text, parse_toml  # noqa: PLC0415  as above
 
     text = load_text(path, "The reading")
+    parse_toml(text, path)  # it names the place and the character that is wrong
     try:
         parse_reading(text)
     except ValueError as error:

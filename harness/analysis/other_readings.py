@@ -146,7 +146,7 @@ def _question(
     questions: Sequence[Question],
     further: Sequence[Question],
 ) -> str:
-    """Return the reason of a withheld verdict. Either of its two sets of options leaves nothing open."""
+    """Return the reason of a withheld verdict. Each of its sets of options leaves nothing open."""
     words = listed([each.words for each in reversing])
     other = Choice.of_all([*(each.choice for each in reversing), *(each.assumed for each in further)])
     same = Choice.of_all(each.assumed for each in questions)
@@ -154,20 +154,27 @@ def _question(
         each.assumed: each for each in (*questions, *further) if set(each.alternatives).isdisjoint(reversing)
     }
     more = f" {_open_fields(list(rest.values()), 'Also open')}" if rest else ""
+    instead = "".join(_further_answers(reversing, questions))
+    otherwise = "Otherwise" if instead else "If not"
+    answers = f"If that is so, use {other.flags}.{instead} {otherwise}, use {same.flags}."
     if result.valid is True:
-        return (
-            f"The history shows no violation, but it may have one if {words}. If that is so, use"
-            f" {other.flags}. If not, use {same.flags}.{more}"
-        )
-    return (
-        f"The history has a violation, unless {words}. If that is so, use {other.flags}. If not, use"
-        f" {same.flags}.{more} As it was read: {result.reason}"
-    )
+        return f"The history shows no violation, but it may have one if {words}. {answers}{more}"
+    return f"The history has a violation, unless {words}. {answers}{more} As it was read: {result.reason}"
+
+
+def _further_answers(reversing: Sequence[Alternative], questions: Sequence[Question]) -> Iterator[str]:
+    """Yield a sentence for each other answer to the questions asked, so that the true one is offered."""
+    for question in (each for each in questions if not set(each.alternatives).isdisjoint(reversing)):
+        assumed = [each.assumed for each in questions if each is not question]
+        for answer in (each for each in question.alternatives if each not in reversing):
+            yield f" If instead {answer.words}, use {Choice.of_all([answer.choice, *assumed]).flags}."
 
 
 def _open_fields(questions: Sequence[Question], lead: str = "Open") -> str:
-    first = [each.alternatives[0] for each in questions]
-    return f"{lead}: whether {listed([f'{each.words} ({each.choice.flags})' for each in first])}."
+    answers = [
+        " or ".join(f"{one.words} ({one.choice.flags})" for one in each.alternatives) for each in questions
+    ]
+    return f"{lead}: whether {listed(answers)}."
 
 
 def _name_unread(history: History) -> list[str]:

@@ -14,7 +14,7 @@ from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.models.guess import poor_fit
 from splitbrain.checkers.models.variants import history_for, to_decide
 from splitbrain.checkers.models.workloads import WorkloadModel
-from splitbrain.histories.errors import MemoryLimitError
+from splitbrain.histories.errors import MemoryLimitError, StatedInitial
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
@@ -23,7 +23,7 @@ from .deciding import Case, answering_for, choose_model, decide
 from .interpretations.order import needs_time_order
 from .loading import HistorySource, load, path_of, with_remembered
 from .observations import require_observations, unjudged_results
-from .options import READING, CheckKeywords, CheckOptions
+from .options import READING, CheckKeywords, CheckOptions, parse_json
 from .options import remember as remember_options
 
 if TYPE_CHECKING:
@@ -236,6 +236,9 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
 def _with_defaults(case: Case) -> tuple[Case, list[str]]:
     """Fill in the options that the file clearly implies, with a remark for each."""
     history, options = case.history, case.options
+    stated = next((each for each in history.notes if isinstance(each, StatedInitial)), None)
+    if stated is not None and not options.states_initial:
+        return case._replace(options=replace(options, initial_values=((None, parse_json(stated.json)),))), []
     names = ("kv",) if history.log is None else ("kv", "register", "cas-register")
     if case.model.name not in names or options.states_initial:
         return case, []

@@ -44,6 +44,9 @@ MAX_FILES_WITH_PROGRESS = 50
     help="Save the reading options beside FILE, as the default for its folder.",
 )
 @click.option(
+    "--together", is_flag=True, help="Check the files as one history, such as one log for each client."
+)
+@click.option(
     "--show-reading",
     is_flag=True,
     help="Print what each field of the log is taken to mean, as a TOML file for --reading. Check nothing.",
@@ -62,6 +65,7 @@ def check(
     remember: bool,
     follows: bool,
     show_reading: bool,
+    together: bool,
     certificate: Path | None,
     witness: Path | None,
     dot: Path | None,
@@ -86,7 +90,7 @@ def check(
         text, problem = shown_reading(_opened(files[0]), asked)
         click.echo(text)
         if problem is not None:
-            raise problem
+            raise UsageError(str(problem)) from problem
         return VALID
     if follows:
         from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
@@ -100,6 +104,8 @@ def check(
     from ..analysis.batch import find_histories  # noqa: PLC0415  as above
 
     batch = find_histories(files)
+    if together and len(batch.paths) > 1:
+        return _answer_together(batch, asked, written, show)
     if len(batch.paths) > 1:
         return _answer_many(batch, asked, written, json_output=json_output)
     return answer(batch.paths[0], asked, written, show, json_output=json_output)
@@ -143,9 +149,27 @@ def answer(
     return verdict.exit_code
 
 
+def _answer_together(
+    batch: Batch, asked: CheckOptions, written: Files, show: Callable[[Verdict], str]
+) -> int:
+    from ..analysis.several_files import check_together  # noqa: PLC0415  keeps --help fast
+
+    if written.certificate is not None:
+        raise UsageError("A certificate is about one file: leave out --certificate, or join the files first.")
+    written.refuse_mistakes(batch.paths[:1])
+    try:
+        verdict = written.named_in(check_together(batch, asked, telling))
+    except HistoryError as error:
+        raise UsageError(str(error)) from error
+    emit(show(verdict))
+    write_files(written, verdict, batch.paths[0])
+    return verdict.exit_code
+
+
 def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_output: bool) -> int:
     """Print a line for each file and a total; return the exit code of the worst verdict."""
     from ..analysis.batch import check_batch  # noqa: PLC0415  keeps --help fast
+    from ..analysis.several_files import OneRun  # noqa: PLC0415  as above
     from ..report.many import Summary  # noqa: PLC0415  as above
 
     def waiting(done: int) -> None:
@@ -155,10 +179,12 @@ def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_outp
     summary = Summary()
     watch = telling if len(batch.paths) <= MAX_FILES_WITH_PROGRESS else None
     verdicts = check_batch(batch, asked, watch=watch, waiting=waiting, certificates=False)
-    for path, verdict in zip(batch.paths, verdicts, strict=True):
-        if verdict is None:
+    one_run = OneRun(batch, asked)
+    for path, alone in zip(batch.paths, verdicts, strict=True):
+        if alone is None:
             summary.leave_out(str(path))
         else:
+            verdict = one_run.doubting(alone)
             line = summary.add(str(path), verdict.to_json(), verdict.exit_code)
             emit(_as_json(verdict) if json_output else line)
     if not summary.codes:

@@ -112,6 +112,7 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
                 is_there = each[name] is not None and each[name] < round(LAST / 1e9) - 1 and not is_unknown
                 each[name] = round(each[name] - origin, 6) if is_there else None
         document["context"] = {"operations": operations}
+        document["context"] |= {"in_nanoseconds": True} if verdict.history.has_nanoseconds else {}
     return document
 
 

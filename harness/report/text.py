@@ -77,9 +77,9 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
     return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
 
 
-def clock(seconds: float) -> str:
-    """Return a time of the run, to the millisecond."""
-    return f"{seconds:,.3f} s"
+def clock(seconds: float, decimals: int = 3) -> str:
+    """Return a time of the run, by default to the millisecond."""
+    return f"{seconds:,.{decimals}f} s"
 
 
 def plural(count: int, noun: str) -> str:

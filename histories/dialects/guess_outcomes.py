@@ -34,7 +34,8 @@ def guess_outcomes(guess: Guess) -> None:
     guess.assign([path for path in guess.free() if path in vocabulary.MARKS], "mark")
     for path in guess.reading.fields("event"):
         _read_statuses(guess, path)
-    _read_results(guess)
+    for path in _read_results(guess):
+        _read_for_other_functions(guess, path)
     _read_flags_of_comparisons(guess)
     flags = _flags(guess)
     # The option names the one field of errors, but a file may leave a further one open.
@@ -239,8 +240,12 @@ def _read_errors(guess: Guess, path: str) -> None:
         _ask(guess, path, [word for word, meaning in known.items() if meaning is None], may_be_ok=False)
 
 
-def _read_results(guess: Guess) -> None:
-    """Find the words among results that are outcomes: "ok" for a write, "timeout" for a read."""
+def _read_results(guess: Guess) -> list[str]:
+    """Find the words among results that are outcomes: "ok" for a write, "timeout" for a read.
+
+    Return the fields in which some function has only such words.
+    """
+    of_outcomes = []
     paths = {path for function in guess.calls for path in guess.reading.fields("result", function)}
     written = None
     for path in sorted(paths):
@@ -265,11 +270,27 @@ def _read_results(guess: Guess) -> None:
                 known = {word: meaning for word, meaning in known.items() if meaning}
             for word, meaning in known.items():
                 guess.mean(path, word, meaning or "error", function)
+        of_outcomes += [path] * has_outcomes
         for function, word in () if has_outcomes else failed_reads:
             if not guess.stated_meaning(path, word, function) and not vocabulary.TIMEOUT.search(word):
                 spelling = f"{function}:{guess.table.short_name(path)}:{word}"
                 alternative = Alternative(f"{word!r} is a value", Choice(words=((spelling, "ok"),)))
                 guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+    return of_outcomes
+
+
+def _read_for_other_functions(guess: Guess, path: str) -> None:
+    """Apply a field that tells how writes ended to the functions whose result is elsewhere."""
+    for function, calls in guess.calls.items():
+        words = guess.words_of(path, calls).keys() - {""}
+        known = {
+            word: guess.stated_meaning(path, word, function) or _result_word(word) for word in sorted(words)
+        }
+        if guess.is_free(path, function) and any(known.values()):
+            guess.assign([path], "outcome", function)
+            for word, meaning in known.items():
+                guess.mean(path, word, meaning or "error", function)
+            _ask_of_results(guess, path, function, [word for word in known if known[word] is None])
 
 
 def _read_flags_of_comparisons(guess: Guess) -> None:

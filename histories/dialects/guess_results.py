@@ -130,6 +130,16 @@ def _result_of_reads(
         is_shared = not is_argument and writes_have(guess, path) and not RESULT.fits(path)
         return (is_argument or not is_other) and not is_shared and bool(values(path))
 
+    def is_state(path: str) -> bool:
+        """Return whether writes answer with what they wrote in a field, and reads with a written value."""
+        echoes = all(
+            guess.answered(path, [call])[0] in (None, guess.value_of("argument", call))
+            for call in writes[:50]
+        )
+        return (
+            echoes and writes_have(guess, path) and is_written(path) and not _holds_flags(guess, path, calls)
+        )
+
     own = [path for path in free if path not in named and is_own(path)]
     if "transfer" in guess.calls:  # the balances are one value
         own = [path for path in own if path.rpartition(".")[0] not in own]
@@ -140,6 +150,7 @@ def _result_of_reads(
         or sorted(filter(is_written, own), key=lambda path: -len(values(path) & written))[:1]
         or guess.first(named, values)
         or guess.first(own, RESULT.fits)
+        or guess.first(free, is_state)
         or (
             own
             if len(own) == 1 and not any(VALUE.exactly(each) or RESULT.exactly(each) for each in named)

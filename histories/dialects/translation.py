@@ -340,7 +340,7 @@ class Translation:
         if (
             is_conditional
             and type(result) is not bool
-            and self._begun(row)[1] not in (result, row.fields.get("value"))
+            and (kind == "write" or self._begun(row)[1] not in (result, row.fields.get("value")))
         ):
             result = None  # an echo of the new value, or what was found
         return {"type": "ok", "value": result}

@@ -256,7 +256,7 @@ def meaning_of_status(word: str) -> str | None:
     """Return what a status says. The text after a colon is a reason."""
     if re.fullmatch(r"[1-5]\d\d", word):
         return HTTP.get(word) or {"2": "ok", "5": "error"}.get(word[0])
-    known = WORDS.get(plain(word.partition(":")[0]))
+    known = WORDS.get(re.sub("(?<=.)operation$|^operation(?=.)", "", plain(word.partition(":")[0])))
     if known in (None, "error") and NO_VALUE.fullmatch(word):
         return "absent"
     return known or (SKIP if plain(word) in FAULTS else "error" if NO_ANSWER.search(word) else None)

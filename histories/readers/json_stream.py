@@ -7,11 +7,13 @@ objects, such as one per client.
 
 from __future__ import annotations
 
+import json
 import re
+from contextlib import suppress
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from ..errors import NoHistoryError
+from ..errors import NoHistoryError, StatedInitial
 from .json_array import Window, read_element, read_elements
 
 if TYPE_CHECKING:
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
 
     from .source import Entry, Source
 
+INITIAL = re.compile(r'(?i)"initial(?:[-_]?(?:value|state))?"\s*:\s*')
 LIST_OF_OBJECTS = re.compile(r'"(?:[^"\\]|\\.)*"|\[\s*\{', re.DOTALL)
 
 
@@ -41,6 +44,8 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         found = next(
             (each for each in LIST_OF_OBJECTS.finditer(window.text, window.start) if each[0][0] == "["), None
         )
+        if found is not None or window.ended:
+            _note_initial(source, window.text[window.start : found.start() if found else None])
         if found is not None:
             window.advance(found.start())
             elements = read_elements(window, source)
@@ -59,3 +64,12 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         raise NoHistoryError(source.name, 1, "the file holds an object without a list of operations in it")
     if skipped:
         source.notes.append(f"{skipped:,} objects in lists of another form were skipped")
+
+
+def _note_initial(source: Source, text: str) -> None:
+    """Note the initial value, if the text beside a list of operations states one."""
+    if stated := INITIAL.search(text):
+        with suppress(ValueError, RecursionError):
+            source.notes.append(
+                StatedInitial.of(json.dumps(json.JSONDecoder().raw_decode(text, stated.end())[0]))
+            )

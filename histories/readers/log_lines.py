@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 OBJECT = re.compile(rb"""(?m)\{\s*["'].*""")
 """The rest of a line from where an object begins."""
 PAIR = re.compile(r"""([A-Za-z_][\w.-]*)=("(?:[^"\\]|\\.)*"|[\[{].*?[\]}](?=\s|$)|\S*)""")
+QUOTED = re.compile(r"'[^']*'")
 PAIRS = re.compile(rb"(?m)^(?:.*\s)?(?:[A-Za-z_][\w.-]*=\S*\s+){2,}[A-Za-z_][\w.-]*=")
 """A line with at least three consecutive pairs."""
 
@@ -90,11 +91,27 @@ def _pairs(line: bytes, name: str, number: int) -> dict[str, Any] | None:
     pairs = PAIR.findall(line.decode(errors="replace"))
     if len(pairs) < 3 and sum(means_something(field) for field, _ in pairs) < 2:
         return None
+    pairs = _without_commas(pairs)
     texts = dict(pairs)
     for field, text in pairs:
         if texts[field] != text and means_something(field):
             raise HistoryError(name, number, f"{field} appears twice, as {text} and as {texts[field]}")
     return Spelled((field, _value(text), text) for field, text in pairs)
+
+
+def _without_commas(pairs: list[tuple[str, str]]) -> list[tuple[str, str]]:
+    """Strip what Java's `toString` puts around values, as in `Event{client='c1', op=READ, key=a}`."""
+    if 2 * sum(text.endswith(",") for _, text in pairs) < len(pairs):
+        return pairs
+    *first, (field, last) = pairs
+    is_closed = any(
+        last.endswith(end) and last.count(end) > last.count(start) for start, end in ("{}", "()", "[]")
+    )
+    bare = [
+        *((name, text.removesuffix(",")) for name, text in first),
+        (field, last[:-1] if is_closed else last),
+    ]
+    return [(name, json.dumps(text[1:-1]) if QUOTED.fullmatch(text) else text) for name, text in bare]
 
 
 def _value(text: str) -> Any:

@@ -20,7 +20,7 @@ from .statements import Group
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from .statements import Transaction, Version
+    from .statements import Transaction, Value, Version
 
 SNAPSHOT, COMMIT = "snapshot", "commit"
 
@@ -63,7 +63,8 @@ class JoinedKeys:
     def __init__(self, groups: Mapping[int, tuple[Any, Group]]) -> None:
         self._keys = {part: key for part, (key, _) in groups.items()}
         self._rows: dict[str, tuple[int, str]] = {}
-        initial, writes, transactions = {}, {}, []
+        initial: dict[str, Value] = {}
+        writes, transactions = {}, []
         for part, (_, group) in groups.items():
             initial.update(self._versions(part, group.initial.items()))
             writes.update({self._row(part, row): each for row, each in group.writes.items()})

@@ -235,7 +235,9 @@ class _Saturation:
                     continue
                 later = [call for call in (other, *reach[other]) if returns[call] < invokes[reader]]
                 if later:
-                    return Stale(reader, writer, other, other if other in later else min(later))
+                    written = self._kinds.writes[self._calls.kinds[other]]
+                    seen = [call for call in later if self._kinds.reads[self._calls.kinds[call]] == written]
+                    return Stale(reader, writer, other, other if other in later else min(seen or later))
         return None
 
 

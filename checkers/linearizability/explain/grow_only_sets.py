@@ -111,11 +111,30 @@ class GrowOnlySets(DataType):
         if refutation.rule not in RULES:
             return None
         headline, *sentences = _words(names.operations, refutation)
+        if refutation.rule in ("named-twice", "never-added"):
+            headline += _also_lost(names, refutation.core[0])
         return Explained(headline, [sentence[:1].upper() + sentence[1:] for sentence in sentences])
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
         """Return how many elements a read found."""
         return [elements_found(operation)] if operation.f == "read" and call.known else None
+
+
+def _also_lost(names: Names, number: int) -> str:
+    """Return a clause on the acknowledged elements that a malformed read lacks, which matter more."""
+    read = names.operations[number]
+    found = set(map(freeze, read.result))
+    done = (
+        each for each in names.others(number) if each.status == "ok" and (each.complete or 0) < read.invoke
+    )
+    lost = {
+        freeze(each.value): each.value for each in done if each.f == "add" and freeze(each.value) not in found
+    }
+    if not lost:
+        return ""
+    return (
+        f", and has lost {len(lost)} of the acknowledged elements, such as {show(next(iter(lost.values())))}"
+    )
 
 
 def elements_found(operation: Operation) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
@@ -12,13 +13,15 @@ from ...values import freeze, listed, micro_operations, name_of_key, same, show
 from ..calls import NONE, Kinds
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ...models.base import Call
     from .data_type import DataType
     from .witness import Witness
 
 _STATES_NAMED = 5
+
+_LOOKS = ("read", "get", "contains")
 
 
 class Names:
@@ -53,6 +56,25 @@ class Names:
         self.unsought = [kinds.values[value] for value in sorted(written - sought - {kinds.initial})]
         counted = Counter(map(self.short, shown))
         self._repeated = {short for short, count in counted.items() if count > 1}
+
+    def others(self, number: int) -> Iterator[Operation]:
+        """Yield the operations outside the witness on a call's key, which began before that call ended."""
+        history, own, named = self._history, self.operations[number], set(self.calls.indices)
+        for index in range(bisect_left(history.invoke, own.complete or history.invoke[-1] + 1)):
+            if index not in named and (not self._key_named or history.key[index] == history.key[own.index]):
+                yield history[index]
+
+    def lacks_writes(self) -> bool:
+        """Return whether the witness of a register leaves out a write that may have come within it."""
+        behind = self.operations[len(self.members) :]
+        since = min((each.invoke for each in behind), default=-1)
+        last = max(self.members, key=lambda number: self.operations[number].complete or 0)
+        return self.flat and any(
+            each.f not in _LOOKS
+            and each.status != "fail"
+            and (each.status != "ok" or (each.complete or 0) > since)
+            for each in self.others(last)
+        )
 
     # Calls.
 

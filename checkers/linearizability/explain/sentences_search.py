@@ -83,7 +83,7 @@ class SearchExplanation:
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
         if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
-            sentences = [f"Just before {self._again} returned, {self._it()} could only be {self._states()}."]
+            sentences = [f"Just before {self._again} returned, {self._only(self._states())}."]
         if running:
             sentences.append(f"Running concurrently: {listed(running[:_CALLS_NAMED])}.")
         if self._refutation.rule == "prices":
@@ -98,6 +98,12 @@ class SearchExplanation:
         begin, end = calls.invokes[stuck], calls.returns[stuck]
         others = (call for call in self._names.members if call != stuck)
         return any(calls.invokes[call] < end and begin < calls.returns[call] for call in others)
+
+    def _only(self, states: str) -> str:
+        """Say which states were possible. A register's witness leaves out whole values that don't matter."""
+        if self._names.lacks_writes():
+            return f"the operations named here could only have left {states}"
+        return f"{self._it()} could only be {states}"
 
     def _it(self) -> str:
         noun = self._names.data_type.state_noun
@@ -115,7 +121,7 @@ class SearchExplanation:
             new = [names.name(call) for call in passed.needed if call not in explained]
             explained.update(passed.needed)
             because = f"; that requires {listed(new)}" if new else ""
-            only = f"{self._it()} could only be {names.states(passed.states)}"
+            only = self._only(names.states(passed.states))
             sentences.append(f"When {names.name(passed.call)} returned, {only}{because}.")
         skipped = len(sentences) - _RETURNS_SHOWN
         return (

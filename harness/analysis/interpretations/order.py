@@ -81,7 +81,7 @@ def are_joined_logs(history: History) -> bool:
     """
     if NO_TIME not in history.time:
         return False
-    latest, counts, seen = NEVER, [], set()
+    latest, counts, seen = NEVER, list[int](), set()
     for process, indices in groupby(range(len(history)), history.process.__getitem__):
         own = list(indices)
         if process in seen or history.invoke[own[0]] < latest:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.isolation.levels import OF_REGISTERS, REGISTERS
+from splitbrain.checkers.models.variants import history_for
 from splitbrain.checkers.result import CheckResult
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import HistoryError
@@ -47,6 +48,10 @@ UNWRITTEN_VALUE_ANOMALIES = frozenset({"garbage-read", "duplicate-elements"})
 KNOSSOS = (
     "Knossos passes this history, because it ignores reads of nil. The option --nil-reads any does the same."
 )
+TOTAL_QUEUE = (
+    "The history passes Jepsen's test of a job queue, which allows any order and redelivery. If that is all"
+    " that was promised, use --model total-queue."
+)
 
 
 def look_again(invalid: CheckResult, case: Case) -> tuple[CheckResult, list[str]]:
@@ -59,9 +64,11 @@ def look_again(invalid: CheckResult, case: Case) -> tuple[CheckResult, list[str]
             return replace(invalid, valid="unknown", reason=reason, violations=(), certificate=None), []
         if look.passes_in_knossos():
             look.remarks.append(KNOSSOS)
+        if look.passes_as_total_queue():
+            look.remarks.append(TOTAL_QUEUE)
     except BudgetExceeded:
         look.remarks.append("The time or memory ran out before all other interpretations were tried.")
-    return invalid, look.remarks
+    return look.surviving or invalid, look.remarks
 
 
 def by_time_stamps(case: Case) -> CheckResult | None:
@@ -107,7 +114,9 @@ class _SecondLook:
             not anomalies or None in anomalies or not anomalies.isdisjoint(UNWRITTEN_VALUE_ANOMALIES)
         )
         self._of_jepsen = is_from_jepsen(case.history)
-        self._is_open = False
+        self._invalid, self._is_open = invalid, False
+        self.surviving: CheckResult | None = None
+        """The verdict with a violation that the likelier initial state doesn't explain away."""
         self.remarks: list[str] = []
 
     def doubt(self) -> str:
@@ -135,6 +144,18 @@ class _SecondLook:
             case.options != lenient
             and self._may_rest_on_nil()
             and self._decided(case._replace(options=lenient), witnesses=0).valid is True
+        )
+
+    def passes_as_total_queue(self) -> bool:
+        """Return whether a guessed queue from Jepsen would pass the checker that its suites use."""
+        case = self._case
+        if not self._of_jepsen or case.options.states_model or case.model.name not in ("fifo-queue", "queue"):
+            return False
+        from ...plugins import registry  # noqa: PLC0415  only for such files
+
+        other = registry.find("models", "total-queue").make()
+        return (
+            self._decided(case._replace(model=other, history=history_for(other, case.history))).valid is True
         )
 
     def _may_rest_on_nil(self) -> bool:
@@ -185,7 +206,13 @@ class _SecondLook:
         if result.valid == "unknown":
             self._is_open = True
             self.remarks = [f"It was not decided whether the history is valid if {words} ({flags})."]
-        elif result.violations and not self._is_open:
+        elif (
+            result.violations and case.history is self._case.history and result.reason != self._invalid.reason
+        ):
+            # The certificate stays, since it proves the question as it was asked.
+            self.surviving = replace(self._invalid, reason=result.reason, violations=result.violations)
+            self.remarks = [f"This assumes that {words} ({flags}). If not: {self._invalid.reason}"]
+        elif result.violations and not (self._is_open or self.surviving):
             # The first violation may be an artifact of the interpretation; this one is real.
             self.remarks = [
                 f"The history is invalid even if {words} ({flags}): {result.violations[0].summary}"

@@ -88,8 +88,8 @@ def _one_client(case: Case) -> Proposal | None:
     if len(unwritten) < 2:  # one may be the initial value, or corrupted
         return None
     return Proposal(
-        "The file has only one client, and other clients may have written what it read: check their logs"
-        " together, in one file or folder. If there was no other client, use --order lines."
+        "The file has only one client, and other clients may have written what it read: check all their logs"
+        " with --together. If there was no other client, use --order lines."
         " The verdict is then",
         cases=[case._replace(history=values.without_reads_of(history, unwritten))],
     )

@@ -23,11 +23,6 @@ if TYPE_CHECKING:
 
 
 NUMBER = re.compile(r"-?(?:0|[1-9][0-9]{0,17})(\.[0-9]{1,17})?")
-NULL_WORDS = frozenset(
-    {"", "(nil)", "nil", "null", "none", "nan", "n/a", "empty", "missing", "absent", "undefined"}
-    | {"not found", "not_found", "notfound", "key not found", "no such key", "-1"}
-)
-"""What programs log for a missing value, in lower case and without quotes."""
 FIRST_OPERATIONS = 1_000
 _WRITES = frozenset({"w", "write", "append"})
 _ACTION = 3
@@ -95,11 +90,15 @@ def as_numbers(history: History) -> History:
 
 
 def null_word(history: History) -> str | None:
-    """Return the word for a missing value that was read but never written, if there is exactly one."""
+    """Return the text, or -1, that was read but never written, if there is exactly one.
+
+    Whether it stands for "no value" shows when the history is checked again: it must come only where nothing
+    is stored.
+    """
 
     def words(value: Any) -> Iterator[str]:
         for each in value if isinstance(value, list) else [value]:
-            if (isinstance(each, str) and each.lower() in NULL_WORDS) or each == -1:
+            if (isinstance(each, str) and not NUMBER.fullmatch(each)) or each in ("-1", -1):
                 yield _as_text(each)
 
     read = {word for _, found in _accesses(history) if found is not None for word in words(found)}

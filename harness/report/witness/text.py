@@ -129,7 +129,7 @@ def _table(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> It
 
 def _cells(event: Event, *, by_position: bool) -> list[str]:
     cells = (
-        None if event.time is None else clock(event.time),
+        event.clock,
         event.node,
         event.process if event.client is None else None,
         event.client,

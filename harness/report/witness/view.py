@@ -54,6 +54,12 @@ class Event(NamedTuple):
     """The number of a note; of an operation, its line if messages name it by that."""
     steps: Sequence[Step] = ()
     client: str | None = None
+    decimals: int = 3
+
+    @property
+    def clock(self) -> str:
+        """The time in seconds, or nothing if it is unknown."""
+        return "" if self.time is None else clock(self.time, self.decimals)
 
     @property
     def by(self) -> str:
@@ -68,8 +74,7 @@ class Event(NamedTuple):
     @property
     def caption(self) -> str:
         """The time, node, client and line of an operation, as far as they are known."""
-        time = "" if self.time is None else clock(self.time)
-        return ", ".join(filter(None, [time, self.node, self.by, self.place if self.line else ""]))
+        return ", ".join(filter(None, [self.clock, self.node, self.by, self.place if self.line else ""]))
 
 
 class Edge(NamedTuple):
@@ -141,13 +146,12 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         for each in sorted(evidence.get("operations", ()), key=lambda each: each["position"])
     ]
     operations = [each._replace(blamed=each.position == blamed) for each in operations]
-    if "faults" not in context and all((each.end_time or each.time or 0.0) < 0.0005 for each in operations):
-        # The file's time stamps are not nanoseconds, and would all show as 0.000 s.
-        operations = [each._replace(time=None, end_time=None) for each in operations]
     cited = [
         *_notes(evidence, context),
         *(_operation(each, placed, mentioned) for each in evidence.get("cited_operations", ())),
     ]
+    if "faults" not in context:
+        operations, cited = _with_telling_times(operations, cited, is_exact="in_nanoseconds" in context)
     if all(each.time is not None for each in cited):
         cited.sort(key=lambda each: each.time or 0.0)
     events = [*operations, *cited] or _crash(evidence)
@@ -211,6 +215,16 @@ def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str,
         shortest = min(alike, key=lambda each: len(each["evidence"].get("circle", ())))
         ordered.sort(key=lambda each: each is not shortest)
     return ordered
+
+
+def _with_telling_times(operations: list[Event], cited: list[Event], *, is_exact: bool) -> list[list[Event]]:
+    """Give the events of a file enough decimals to tell their times apart."""
+    if not is_exact and all((each.end_time or each.time or 0.0) < 0.0005 for each in operations):
+        # The file's time stamps are probably not nanoseconds.
+        return [[each._replace(time=None, end_time=None) for each in some] for some in (operations, cited)]
+    times = {each.time for each in (*operations, *cited) if each.time is not None}
+    decimals = 3 if len({round(each, 3) for each in times}) == len(times) else 6
+    return [[each._replace(decimals=decimals) for each in some] for some in (operations, cited)]
 
 
 def _blamed(evidence: Mapping[str, Any]) -> int | None:

@@ -1,0 +1,140 @@
+"""Logs in the shapes of other recorders: the verdict is right, and so is what it says and advises."""
+
+import json
+import re
+import shlex
+
+import pytest
+
+from splitbrain.main import main
+
+
+def whole(*rows):
+    """Return JSON lines of operations that follow each other."""
+    timed = ({"client": 0, "start": 10 * n, "end": 10 * n + 5, **row} for n, row in enumerate(rows))
+    return "".join(f"{json.dumps(row)}\n" for row in timed)
+
+
+def events(*calls):
+    """Return native lines of one client. A call is a function, its value, and perhaps its result."""
+    return "".join(
+        f"{json.dumps({'process': 0, 'type': kind, 'f': call[0], 'value': value})}\n"
+        for call in calls
+        for kind, value in (("invoke", call[1]), ("ok", call[-1]))
+    )
+
+
+@pytest.fixture
+def check(tmp_path, capsys):
+    def run(*texts, options="", name="log.jsonl"):
+        files = [tmp_path / f"{number}-{name}" for number in range(len(texts))]
+        for file, text in zip(files, texts, strict=True):
+            file.write_text(text)
+        code = main(["check", *map(str, files), *shlex.split(options)])
+        return code, " ".join("".join(capsys.readouterr()).split())
+
+    return run
+
+
+def outcome(op, value, result):
+    return {"op": op, "value": value, "result": result}
+
+
+def test_a_field_that_tells_how_writes_ended_tells_it_of_reads_too(check):
+    write, failed = outcome("write", 1, "ok"), outcome("read", 0, "fail")
+    assert check(whole(write, failed, outcome("read", 1, "ok")))[0] == 0
+    assert "No read succeeded" in check(whole(write, failed, outcome("read", 0, "unknown")))[1]
+
+
+def test_a_question_offers_the_true_answer(check):
+    log = "client,op,value,start,end,status\n0,write,1,1,2,written\n0,write,2,3,4,written\n1,read,1,5,6,ok\n"
+    code, said = check(log, name="log.csv")
+    advice = re.search(r"succeeded, use (\S+ \S+)\. ", said)[1]
+    assert (code, check(log, options=advice, name="log.csv")[0]) == (2, 1)
+
+
+@pytest.mark.parametrize(("stored", "code"), [([], 2), ([("enqueue", "b")], 1)])
+def test_any_word_may_mean_no_value_but_only_where_nothing_is_stored(check, stored, code):
+    log = events(("enqueue", "a"), ("dequeue", None, "a"), *stored, ("dequeue", None, "[void]"))
+    found, said = check(log)
+    assert (found, "use --null '[void]'" in said) == (code, code == 2)
+
+
+@pytest.mark.parametrize(("last", "alone", "together"), [(2, 2, 0), (1, 2, 1)])
+def test_the_files_of_one_run_are_checked_together(check, last, alone, together):
+    writer = whole({"op": "write", "value": 1}, {"op": "write", "value": 2}, {"op": "read", "value": 2})
+    reader = whole({"client": 1, "op": "read", "value": last, "start": 17, "end": 18})
+    code, said = check(writer, reader)
+    assert (code, "--together" in said, "--initial" in said) == (alone, True, False)
+    assert check(writer, reader, options="--together")[0] == together
+
+
+def test_files_with_the_same_clients_are_separate_runs(check):
+    stale = whole({"op": "write", "value": 1}, {"op": "write", "value": 2}, {"op": "read", "value": 1})
+    code, said = check(stale, stale)
+    assert (code, "--together" in said) == (1, False)
+
+
+def test_a_log_that_is_refused_shows_its_reading_and_why(check):
+    code, said = check('{"a": 1, "b": 2}\n', options="--show-reading")
+    assert (code, "[fields]" in said, "no field was recognised" in said) == (64, True, True)
+
+
+@pytest.mark.parametrize(("read", "code"), [(3, 0), (7, 1)])
+def test_a_decrement_subtracts(check, read, code):
+    assert check(events(("increment", 5), ("decrement", 2), ("read", None, read)))[0] == code
+
+
+def test_a_file_may_state_its_initial_value(check):
+    read = {"client": 0, "start": 1, "end": 2, "op": "read", "output": 7}
+    write = {"client": 0, "start": 3, "end": 4, "op": "write", "value": 1}
+    log = json.dumps({"initial": 7, "operations": [read, write]})
+    assert [check(log, options=each)[0] for each in ("", "--initial 0")] == [0, 1]
+
+
+def test_an_end_of_infinity_is_no_end(check):
+    assert (
+        check(
+            whole({"op": "write", "value": 1, "end": float("inf")}, {"client": 1, "op": "read", "value": 1})
+        )[0]
+        == 0
+    )
+
+
+def test_javas_to_string_is_read(check):
+    steps = [("INVOKE", "WRITE", "v"), ("OK", "WRITE", "v"), ("INVOKE", "READ", ""), ("OK", "READ", "v")]
+    log = "".join(f"Event{{client='c', type={kind}, op={op}, value={value}}}\n" for kind, op, value in steps)
+    assert check(log, name="events.log")[0] == 0
+
+
+def test_two_puts_that_both_won_on_an_absent_key_are_no_pass(check):
+    log = events(("write", 1), ("write", 2), ("read", None, 2)).replace(
+        '"invoke", "f": "write"', '"invoke", "if_absent": true, "f": "write"'
+    )
+    assert [check(log, options=each)[0] for each in ("", "--map if-absent=if_absent")] == [2, 1]
+
+
+def test_the_verdict_leads_with_the_violation_that_the_initial_value_does_not_explain(check):
+    code, said = check(events(("read", None, 0), ("cas", [0, 1]), ("cas", [0, 2])))
+    assert code == 1
+    assert "cas 0 -> 2" in said.partition("remark")[0]
+    assert "This assumes that 0 was the initial value" in said
+
+
+def test_times_show_their_differences(check):
+    log = "client,op,value,call_ns,return_ns\n0,write,1,0,9000\n0,write,2,21000,30000\n1,read,1,52000,61000\n"
+    assert "0.000021 s" in check(log, name="log.csv")[1]
+
+
+def test_a_fenced_lock_is_doubted_as_reentrant_only_if_someone_acquired_twice(check):
+    rounds = [call for token in (7, 8, 3) for call in (("acquire", None, token), ("release", None))]
+    assert check(events(*rounds))[0] == 1
+
+
+def test_a_clients_own_order_holds_under_order_time(check):
+    steps = [(0, "invoke", "write", 1, 10), (1, "invoke", "read", None, 10), (0, "ok", "write", 1, 11)]
+    steps += [(0, "invoke", "read", None, 11), (1, "ok", "read", None, 11), (1, "invoke", "read", None, 11)]
+    steps += [(0, "ok", "read", None, 12), (1, "ok", "read", 1, 12)]
+    names = ("process", "type", "f", "value", "time")
+    log = "".join(f"{json.dumps(dict(zip(names, each, strict=True)))}\n" for each in steps)
+    assert check(log, options="--order time")[0] == 1
