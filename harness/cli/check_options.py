@@ -179,6 +179,6 @@ file_options = all_of(
         "--dot",
         type=FILE,
         metavar="OUT.dot",
-        help="Write the conflicting operations and their order as a Graphviz graph.",
+        help="Write the conflicting operations and their order as a graph: Graphviz, or OUT.graphml.",
     ),
 )

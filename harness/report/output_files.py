@@ -83,8 +83,9 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
             _say_what_is_not_proved(verdict)
     if files.dot is not None:
         from .witness.dot import render_dot  # noqa: PLC0415  only when asked for
+        from .witness.graphml import render_graphml  # noqa: PLC0415  as above
 
-        graph = render_dot(with_context(verdict))
+        graph = (render_graphml if files.dot.suffix == ".graphml" else render_dot)(with_context(verdict))
         if graph is None:
             _say(f"there are no conflicting operations, so {files.dot} was not written.")
         else:

@@ -3,8 +3,10 @@
 import shutil
 import subprocess
 
+import networkx as nx
 import pytest
 
+import splitbrain
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
@@ -59,3 +61,19 @@ def test_graphviz_draws_it(value):
     assert done.returncode == 0, done.stderr
     assert done.stderr == ""
     assert done.stdout.count("<g id=") >= 4
+
+
+def test_graphml_has_the_operations_and_the_cycle_of_the_graph_of_the_api(tmp_path):
+    skew = ([["r", "x", None], ["w", "y", 1]], [["r", "y", None], ["w", "x", 2]])
+    lines = [
+        {"process": process, "type": kind, "f": "txn", "value": actions}
+        for kind in ("invoke", "ok")
+        for process, actions in enumerate(skew)
+    ]
+    verdict = splitbrain.check(lines, consistency="serializable", dot=tmp_path / "why.graphml")
+    written, offered = (
+        nx.read_graphml(tmp_path / "why.graphml"),
+        splitbrain.witness_graph(verdict.violations[0].evidence),
+    )
+    assert nx.is_isomorphic(written, offered, edge_match=lambda one, other: one == other)
+    assert [edge["why"] for _, _, edge in written.edges(data=True) if edge["on_cycle"]] == ["rw", "rw"]

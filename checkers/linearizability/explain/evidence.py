@@ -1,7 +1,7 @@
 """Converts a witness to JSON-native evidence: its operations, ordering edges and explanation.
 
-`witness_graph` turns that data into a graph for diagrams. It imports networkx lazily, so that checking a
-small history doesn't pay for the import.
+`witness_graph` turns that data into the networkx graph from which pictures, DOT and GraphML are made. It
+imports networkx only when called, so that a plain check doesn't pay for the import.
 """
 
 from __future__ import annotations
@@ -210,19 +210,21 @@ def _plain(state: Any) -> Any:
 
 
 def witness_graph(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
-    """Return the graph of a violation's evidence.
+    """Return the graph of a violation of linearizability or isolation, from its evidence.
 
-    Nodes are line positions and carry the fields of their operation; edges carry `why` ("real-time",
-    "reads", "overwrites"; several are joined by "+") and `text`.
+    Nodes are line positions and carry the fields of their operation. Edges carry `why` (such as "real-time",
+    "reads" or "rw"; several are joined by "+"), `text`, and `on_cycle` if they form the contradiction.
     """
     import networkx as nx  # noqa: PLC0415 - 0.1 s that only pictures need
 
     graph: nx.DiGraph[int] = nx.DiGraph(key=evidence.get("key"))
-    for operation in evidence["operations"]:
+    for operation in evidence.get("operations", ()):
         graph.add_node(operation["position"], **operation)
-    for edge in evidence["edges"]:
-        known = graph.edges.get((edge["from"], edge["to"]))
-        why = edge["why"] if known is None else f"{known['why']}+{edge['why']}"
-        text = edge["text"] if known is None else f"{known['text']}; {edge['text']}"
-        graph.add_edge(edge["from"], edge["to"], why=why, text=text)
+    cycle = evidence.get("circle", ())
+    reasons: dict[tuple[int, int], dict[str, str]] = {}
+    for edge in (*evidence.get("edges", ()), *cycle):
+        reasons.setdefault((edge["from"], edge["to"]), {}).setdefault(edge["why"], edge["text"])
+    on_cycle = {(edge["from"], edge["to"]) for edge in cycle}
+    for ends, texts in reasons.items():
+        graph.add_edge(*ends, why="+".join(texts), text="; ".join(texts.values()), on_cycle=ends in on_cycle)
     return graph

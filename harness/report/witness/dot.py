@@ -51,21 +51,18 @@ def render_dot(verdict: Mapping[str, Any]) -> str | None:
 
 
 def _violation(prefix: str, witness: Witness) -> Iterator[str]:
-    for operation in witness.operations:
+    graph = witness.graph()
+    for _, operation in graph.nodes(data="event"):
         crashed = operation.complete is None
         styles = [*([UNFINISHED_STYLE] if crashed else []), *([BLAMED_STYLE] if operation.blamed else [])]
         where = f"{operation.by}, {operation.place}"
         lines = [*wrap(operation.label, HEADING_CHARS), where, *([operation.node] if operation.node else [])]
         label = _quoted(*lines, *(["may not have happened"] if crashed else []))
         yield f"{prefix}_{operation.position} [{', '.join([f'label={label}', *styles])}];"
-    reasons: dict[tuple[int, int], dict[str, str]] = {}
-    for edge in witness.edges:
-        reasons.setdefault((edge.source, edge.target), {}).setdefault(edge.why, edge.text)
-    cycle = {(edge.source, edge.target) for edge in witness.cycle}
-    for (source, target), texts in reasons.items():
-        why = ", ".join(texts)
-        style = CYCLE_STYLE if (source, target) in cycle else EDGE_STYLES.get(why, "")
-        attributes = f"label={_quoted(why)}, tooltip={_quoted('; '.join(texts.values()))}"
+    for source, target, edge in graph.edges(data=True):
+        why = edge["why"].replace("+", ", ")
+        style = CYCLE_STYLE if edge["on_cycle"] else EDGE_STYLES.get(why, "")
+        attributes = f"label={_quoted(why)}, tooltip={_quoted(edge['text'])}"
         yield f"{prefix}_{source} -> {prefix}_{target} [{attributes}{style and ', '}{style}];"
 
 

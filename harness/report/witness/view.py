@@ -17,6 +17,8 @@ from .where import Fault, faults_around, stall_in_words, where_and_when, with_mi
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
+    import networkx as nx
+
 DEPENDENCIES = ("ww", "wr", "rw")
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
@@ -110,6 +112,19 @@ class Witness(NamedTuple):
     """Whether positions are shown. They mean nothing in a table, unless a sentence refers to them."""
     is_open: bool = False
     """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
+
+    def graph(self) -> nx.DiGraph[int]:
+        """Return the operations, each with its `event`, and the edges between them (see `witness_graph`)."""
+        from splitbrain.checkers.linearizability.explain.evidence import witness_graph  # noqa: PLC0415  only for pictures
+
+        operations = [{"position": each.position, "event": each} for each in self.operations]
+        edges, cycle = (
+            [{"from": each.source, "to": each.target, "why": each.why, "text": each.text} for each in some]
+            for some in (self.edges, self.cycle)
+        )
+        graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
+        graph.remove_nodes_from([position for position, event in graph.nodes(data="event") if event is None])
+        return graph
 
     @property
     def blamed(self) -> Event | None:

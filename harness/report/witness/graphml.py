@@ -1,0 +1,26 @@
+"""A witness as GraphML, for Gephi, yEd, Cytoscape and networkx."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import networkx as nx
+
+from .view import witness_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+def render_graphml(verdict: Mapping[str, Any]) -> str | None:
+    """Return one graph of all violations that name operations; None if none does."""
+    witnesses = (witness_of(each, verdict.get("context")) for each in verdict.get("violations", ()))
+    whole: nx.DiGraph[str] = nx.DiGraph()
+    for number, witness in enumerate(each for each in witnesses if each.operations):
+        graph = witness.graph()
+        for position, event in graph.nodes(data="event"):
+            fields = {"label": event.label, "by": event.by, "place": event.place, "blamed": event.blamed}
+            whole.add_node(f"v{number}_{position}", violation=witness.summary, **fields)
+        for source, target, edge in graph.edges(data=True):
+            whole.add_edge(f"v{number}_{source}", f"v{number}_{target}", **edge)
+    return "\n".join([*nx.generate_graphml(whole), ""]) if whole else None
