@@ -49,6 +49,7 @@ from ..search.generate.space import Limits, open_space
 from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import as_typed
 from ..spec.options import OPTIONS, flag_of, with_settings
+from ..support.durations import seconds_in
 from ..support.guests import refuse_secrets
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
@@ -228,11 +229,28 @@ def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
     document = parse_toml(text, path)
     reader = _Reader(path, text, document)
     try:
+        _read_durations(document)
         check_values(document, "")
         plan = from_json(Plan, document, "")
     except MisfitError as error:
         raise reader.misfit(error) from error
     return plan, tuple(reader.tests(plan))
+
+
+def _read_durations(document: dict[str, Any]) -> None:
+    """Replace durations such as "5m" by numbers. Any other text stays, and is refused with its place."""
+    entries = document.get("tests")
+    places = [(document, "hours", 3600), (document, "shrink", 1)]
+    places += [
+        (each, key, 1)
+        for key in ("time-limit", "recovery")
+        for each in (entries if isinstance(entries, list) else ())
+        if isinstance(each, dict)
+    ]
+    for table, key, unit in places:
+        text = table.get(key)
+        if isinstance(text, str) and not text[-1:].isdigit() and (seconds := seconds_in(text)) is not None:
+            table[key] = seconds / unit
 
 
 class _Reader:

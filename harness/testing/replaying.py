@@ -15,6 +15,7 @@ from ..replay.regression import retest
 from ..report.source_lines import story_of_run
 from ..simulation.programs import has_python_programs
 from ..support.child_process import call_pinned
+from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, ViolationFound
 from .simulating import subject_of
@@ -43,7 +44,7 @@ def replay(
     *,
     client: type[Client] | None = None,
     bugs: Sequence[str] | None = None,
-    seconds: float | None = None,
+    seconds: float | str | None = None,
 ) -> Replayed:
     """Run a replay file again, and fail if a property is still violated.
 
@@ -59,7 +60,7 @@ def replay(
         UsageError: the file can't be read, or does not fit the code any more.
     """
     __tracebackhide__ = True
-    path = Path(path)
+    path, seconds = Path(path), None if seconds is None else as_seconds(seconds, "`seconds`")
     replayed, code = read_with_code(path)
     which = [code.sentence] if code.sentence and tested is None else []
     lent = {}

@@ -39,6 +39,7 @@ from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
 from ..store.recognise import RUN_SUFFIX
 from ..support.child_process import call_pinned
+from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, NotDeterministic, ViolationFound
 
@@ -86,9 +87,9 @@ def simulate(
     bugs: Sequence[str] = (),
     settings: Mapping[str, Any] | None = None,
     client: type[Client] | None = None,
-    seconds: float | None = None,
+    seconds: float | str | None = None,
     check_determinism: bool = True,
-    shrink_seconds: float = SHRINK_SECONDS,
+    shrink_seconds: float | str = SHRINK_SECONDS,
     directory: Path | str | None = None,
 ) -> Simulation:
     """Simulate a system under faults, a run for each seed, and fail at the first violation.
@@ -120,6 +121,8 @@ def simulate(
     """
     given = dict(locals())  # the arguments, for a process with another hash seed
     __tracebackhide__ = True
+    limit = None if seconds is None else as_seconds(seconds, "`seconds`")
+    shrinking = as_seconds(shrink_seconds, "`shrink_seconds`")
     subject = subject_of(tested, client)
     numbers = list(range(seeds)) if isinstance(seeds, int) else list(seeds)
     if not numbers:
@@ -139,8 +142,8 @@ def simulate(
         task = Task(subject.name, tuple(bugs), limits, vocabulary, sample=0, settings=settings or {})
         if check_determinism:
             _check_determinism(task, numbers[0], findable=subject.findable)
-        search = explore(task, first=min(numbers), seeds=numbers, seconds=seconds)
-        return _conclude(search, shrink_seconds, directory)
+        search = explore(task, first=min(numbers), seeds=numbers, seconds=limit)
+        return _conclude(search, shrinking, directory)
 
 
 def _check_determinism(task: Task, seed: int, *, findable: bool) -> None:

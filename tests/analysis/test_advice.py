@@ -138,3 +138,10 @@ def test_a_clients_own_order_holds_under_order_time(check):
     names = ("process", "type", "f", "value", "time")
     log = "".join(f"{json.dumps(dict(zip(names, each, strict=True)))}\n" for each in steps)
     assert check(log, options="--order time")[0] == 1
+
+
+def test_a_cas_that_was_answered_unequal_is_named_if_its_value_was_read(check):
+    log = events(("write", 1), ("cas", [0, 2]), ("read", None, 2))
+    said = check(log.replace('"ok", "f": "cas"', '"ok", "applied": false, "f": "cas"'))[1]
+    assert 'only a cas that was answered "unequal" (process 0, position 2) would write' in said
+    assert "it would have written that value" in said

@@ -155,6 +155,7 @@ def test_a_correct_system_is_valid_under_faults_and_nothing_is_left(machines, ru
 
 
 @pytest.mark.needs("etcd")
+@pytest.mark.every_push
 def test_with_sudo_a_server_gets_every_fault_and_no_privilege(machines, runs, wait_until):
     faults = [{"fault": name, "target": "all"} for name in ("slow", "connection-reset", "slow-disk")]
     plan = runs.plan(*faults, {"fault": "partition"}, {"fault": "power-cut", "target": "n1"})

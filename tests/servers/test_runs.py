@@ -165,6 +165,7 @@ def test_a_partition_that_hits_no_packet_of_a_server_is_not_a_pass(tmp_path, nam
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", ["sync", "lazy"])
+@pytest.mark.every_push
 def test_a_slow_disk_counts_only_if_the_server_syncs(tmp_path, fuse, mode):
     slow = plan(tmp_path, {"fault": "slow-disk", "at": 0.2, "for": 1.5})
     splitbrain("run", f"{TOY}:Toy", "--plan", slow, f"--setting=mode={mode}", folder=tmp_path)

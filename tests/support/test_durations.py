@@ -4,6 +4,7 @@ import click
 import pytest
 
 from splitbrain.analysis.options import CheckOptions
+from splitbrain.campaign.plan import read_plan
 from splitbrain.cli import command
 from splitbrain.cli.options import Duration
 from splitbrain.errors import UsageError
@@ -52,3 +53,12 @@ def test_keywords_take_minutes_too():
 
 def test_2pc_names_two_phase_commit():
     assert registry.find("systems", "2pc") == registry.find("systems", "two-phase-commit")
+
+
+def test_a_campaign_file_takes_durations(tmp_path):
+    file = tmp_path / "night.toml"
+    file.write_text(
+        'hours = "90m"\nshrink = "2m"\n[[tests]]\nsystem = "kv"\non = "local"\ntime-limit = "1m"\n'
+    )
+    plan, tests = read_plan(file)
+    assert (plan.hours, plan.shrink, tests[0].time_limit) == (1.5, 120, 60)

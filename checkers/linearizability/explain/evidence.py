@@ -11,7 +11,7 @@ from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
 from ...isolation.levels import REGISTERS
-from ...values import show
+from ...values import same, show
 from ..calls import FOREVER, Calls, Kinds
 from .data_type import data_type_of
 from .sentences import Explanation
@@ -113,6 +113,14 @@ class Evidence:
             [call for call in writes if calls.returns[call] > began][:MAX_CONCURRENT_WRITES], "concurrent"
         )
         says |= {max(earlier, key=calls.returns.__getitem__): "the latest write"} if earlier else {}
+        wanted = self._history[self._calls.indices[stuck]].result
+        for call in recent:
+            operation = (
+                self._history[calls.indices[call]] if calls.indices[call] in self._history.unapplied else None
+            )
+            if operation is not None and operation.f == "cas" and same(operation.value[-1], wanted):
+                says[call] = "it would have written that value"
+                break
         shown = {self._calls.invokes[number] for number in self._shown}
         found = {
             call: self._history[calls.indices[call]]

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ..calls import FOREVER, NONE, Calls, Kinds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 
 CYCLE_SEARCH_MAX_CALLS = 60
@@ -38,6 +38,14 @@ class Edge(NamedTuple):
     later: int
     why: str
     text: str
+    premises: tuple[Edge, ...] = ()
+    """The edges from which this one follows, if its text relies on them."""
+
+    def with_premises(self) -> Iterator[Edge]:
+        """Yield the edges that lead to this one, and then this one."""
+        for premise in self.premises:
+            yield from premise.with_premises()
+        yield self
 
 
 class Stale(NamedTuple):
@@ -161,7 +169,11 @@ class _Saturation:
                 cycle = self._around(stale, known.values())
                 before = [] if stale.writer is None else _path(known.values(), stale.writer, stale.overwriter)
                 return _with_cycle(plain, cycle, stale._replace(steps=[*before, *cycle[1:]]))
-            new = [edge for edge in self._derived(reach) if (edge.earlier, edge.later) not in known]
+            new = [
+                edge
+                for edge in self._derived(reach, known.values())
+                if (edge.earlier, edge.later) not in known
+            ]
             if cycle or not new:
                 return _with_cycle(plain, cycle, None)
             known.update({(edge.earlier, edge.later): edge for edge in new})
@@ -208,7 +220,7 @@ class _Saturation:
             if call not in finding and self._kinds.writes[self._calls.kinds[call]] != value:
                 yield call
 
-    def _derived(self, reach: dict[int, set[int]]) -> Iterator[Edge]:
+    def _derived(self, reach: dict[int, set[int]], known: Collection[Edge]) -> Iterator[Edge]:
         for finding in self._findings:
             reader, writer = finding
             for other in self._ends(finding):
@@ -217,7 +229,10 @@ class _Saturation:
                 elif reader in reach[other]:
                     one, source = self._name(other), self._name(writer)
                     text = f"{self._name(reader)} came after {one} and still found what {source} wrote"
-                    yield Edge(other, writer, "value", text)
+                    # That a call began after a completed one returned shows in the picture.
+                    path = _path(known, other, reader)
+                    is_plain = all(edge.why == "real-time" for edge in path)
+                    yield Edge(other, writer, "value", text, () if is_plain else tuple(path))
 
     def _before_overwriter(self, reader: int, writer: int | None, overwriter: int) -> Edge:
         found, after = self._name(reader), self._name(overwriter)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
+from itertools import chain, compress, count
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import FAIL as FAILED
@@ -55,7 +56,7 @@ class Names:
         written = {kinds.writes[kind] for kind in looking} - {NONE}
         self.unsought = [kinds.values[value] for value in sorted(written - sought - {kinds.initial})]
         counted = Counter(map(self.short, shown))
-        self._repeated = {short for short, count in counted.items() if count > 1}
+        self._repeated = {short for short, times in counted.items() if times > 1}
 
     def others(self, number: int) -> Iterator[Operation]:
         """Yield the operations outside the witness on a call's key, which began before that call ended."""
@@ -83,11 +84,13 @@ class Names:
         return self.kinds.calls[self.calls.kinds[number]]
 
     def refused(self, call: int, value: Any) -> Operation | None:
-        """Return an operation on the call's key that failed, and would have written this value."""
-        history, status = self._history, self._history.status
-        key, index = history.key[self.calls.indices[call]], -1
-        for _ in range(status.count(FAILED)):
-            index = status.index(FAILED, index + 1)
+        """Return an operation on the call's key that would have written this value, but was refused."""
+        history = self._history
+        key, failed = (
+            history.key[self.calls.indices[call]],
+            compress(count(), map(FAILED.__eq__, history.status)),
+        )
+        for index in chain(failed, sorted(history.unapplied)):
             asked = history.values[index]
             if history.functions[history.f[index]] == "cas" and isinstance(asked, (list, tuple)):
                 asked = asked[-1]

@@ -154,7 +154,8 @@ class Explanation:
             first = [f"{origin}."]
         no_writer = f"No{' other' * (stale.writer is not None)} operation can have written {value}"
         when = "by then" if self.start is None else "since"
-        return [*first, *(f"{edge.text}." for edge in stale.steps), f"{no_writer} {when}."]
+        steps = dict.fromkeys(edge.text for step in stale.steps for edge in step.with_premises())
+        return [*first, *(f"{text}." for text in steps), f"{no_writer} {when}."]
 
     def _observed(self, call: int, start: int | None) -> str:
         """Describe a call that observed a value which no call wrote since the start."""
@@ -162,6 +163,8 @@ class Explanation:
         if start is None:
             refused = self._refused(call)
             writes = "no operation writes" if refused is None else f"only a failed {refused.f} wrote"
+            if refused is not None and refused.status == "ok":
+                writes = f'only a cas that was answered "unequal" ({refused.by}, {refused.place}) would write'
             return f"{self.name(call)} observed {value}, which {writes}{self.names.key_of(call)}"
         if self.earlier is not None:
             since = f"{self._origin()}, and no operation wrote {value} since"
@@ -219,6 +222,11 @@ class Explanation:
             refused = self._refused(call)
             if refused is None:
                 return [never]
+            if refused.status == "ok":
+                return [
+                    f"The cas at {refused.place} said that it compared unequal, so it changed nothing.",
+                    never,
+                ]
             failed = f"The {refused.f} at {refused.place} failed: it did not happen"
             return [
                 f"{failed}. (If it may have happened, as after a timeout, record it as info.)",
