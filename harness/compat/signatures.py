@@ -235,9 +235,11 @@ def faults(module: Any) -> None:
         return (_cluster(nodes, roles), "", tuple(nodes), spare, turn, clock_bound, spare >= len(nodes)), {}
 
     def build_either(self: Any, *arguments: Any, **named: Any) -> None:
-        later = {2: "begin", 3: "end"}.get(len(arguments))
-        if later in named or (len(arguments) > 3 and isinstance(arguments[3], tuple | list)):
-            named |= dict(zip(("nodes", "lost", "begin", "end", "bites", "heals"), arguments, strict=False))
+        old_order = ("nodes", "lost", "begin", "end", "bites", "heals")
+        # A call has the old order if it names the action that followed its positional arguments there.
+        names_next = len(arguments) in (2, 3) and old_order[len(arguments)] in named
+        if names_next or (len(arguments) > 3 and isinstance(arguments[3], tuple | list)):
+            named |= dict(zip(old_order, arguments, strict=False))
             arguments = ()
         build(self, *arguments, **{EVIDENCE.get(name, name): value for name, value in named.items()})
 

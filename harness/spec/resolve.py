@@ -54,7 +54,7 @@ class Resolved:
     """The workload's data type, if it has one."""
     faults: Mapping[str, Fault]
     promises: Sequence[Promise]
-    """All but those of the clients' history."""
+    """The properties that are checked on the nodes' notes."""
     of_history: Sequence[str] = LINEARIZABLE[:1]
     """The properties that the model decides."""
 
@@ -90,8 +90,8 @@ def resolve(spec: RunSpec) -> Resolved:
     source = role_source(registry.find("systems", spec.system).value, spec.settings)
     system = source.complete(spec.settings, [member.role for member in spec.members])
     # A run may name any workload; only the system's own come with it.
-    own = spec.workload in registry.references(system, system.workloads)
-    workload = registry.find("workloads", spec.workload, beside=system if own else None).value
+    is_own_workload = spec.workload in registry.references(system, system.workloads)
+    workload = registry.find("workloads", spec.workload, beside=system if is_own_workload else None).value
     faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
     system = system.for_run(workload, spec.settings)
     resolved = resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)

@@ -70,6 +70,7 @@ def test_the_commands_of_the_readme_give_a_verdict(tmp_path):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("chapter", CHAPTERS, ids=lambda path: path.stem)
 def test_a_chapter_says_what_happens(chapter, tmp_path, conclusive):
+    assert "```console" in chapter.read_text()
     install_what_it_names(chapter, tmp_path)
     for block in PART.finditer(chapter.read_text()):
         if block["file"]:

@@ -96,10 +96,11 @@ class Containers(DataType):
         best = reduction.attempt(reduction.elements.closed(refutation.core), window)
         if best is None:
             return reduction.cut_short(refutation, algorithm)
-        best = reduction.earlier(reduction.minimize(reduction.earlier(best)))
+        smallest = reduction.minimize(reduction.earlier(best))
+        best = reduction.earlier(smallest)  # with fewer values, the contradiction may show sooner
         if best.refutation.rule != "repeated-values":
             return best
-        # A search has more to say of it.
+        # The algorithm for repeated values names no calls, and the general search shows where it gets stuck.
         return reduction.attempt(set(best.members), best.window, method="configurations") or best
 
     def certificate(self, argument: LostValues) -> dict[str, Any]:

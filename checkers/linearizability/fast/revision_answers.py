@@ -12,7 +12,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...values import freeze
 
@@ -27,7 +27,15 @@ _SHARED = -1
 """Placeholder for a writer: there are several, or the value is initial."""
 
 
-Rank: TypeAlias = "tuple[int, int]"
+class Rank(NamedTuple):
+    """How likely a change is the one that took a revision. The lowest rank is tried first."""
+
+    group: int
+    turn: int = 0
+
+
+NEEDED, UNOBSERVED, OVERWRITTEN = range(3)
+"""The groups of ranks: an observation needs the change, none tells, or another change must follow it."""
 
 
 class _Observation(NamedTuple):
@@ -68,7 +76,7 @@ class Answers:
     def __init__(self, record: Record, watch: Watch) -> None:
         described, loose = record.described, record.loose
         self._observations: dict[str, list[_Observation]] = {}
-        self._there: dict[str, list[_Observation]] = {}
+        self._presences: dict[str, list[_Observation]] = {}
         """Revisions at which a key is only known to be present: it was deleted, or a create failed."""
         self._puts: dict[str, list[int]] = {}
         self._deletes: dict[str, list[int]] = {}
@@ -77,12 +85,12 @@ class Answers:
         self._reported_values: set[tuple[str, Hashable]] = set()
         self._compared: set[tuple[str, int]] = set()
         self._gaps = record.gaps
-        self._names_creations = False
-        self._exact: set[str] = set()
+        self._reports_create_revisions = False
+        self._irregular_keys: set[str] = set()
         """Keys with responses that an `_Observation` can't represent."""
         self.settled: dict[int, int] = {}
         """Loose calls whose revision is known."""
-        self.made: dict[int, set[str]] = {}
+        self.changed_keys: dict[int, set[str]] = {}
         """The keys that were certainly changed at a revision."""
         self.keys = {each.asked["key"] for call in loose for each in _actions(described[call])}
         deletes = [each.asked for call in loose for each in _actions(described[call]) if each.f == "delete"]
@@ -101,7 +109,7 @@ class Answers:
             if each.known and each.result:
                 self._read(each, revisions.get(call))
         self._settle(described, {*loose})
-        for observations in (*self._observations.values(), *self._there.values()):
+        for observations in (*self._observations.values(), *self._presences.values()):
             observations.sort(key=lambda observation: observation.at)
         for revisions_of_key in (*self._puts.values(), *self._deletes.values()):
             revisions_of_key.sort()
@@ -111,7 +119,7 @@ class Answers:
             if "mod_revision" in comparison and comparison.get("result", "=") == "=":
                 self._compared.add((comparison["key"], comparison["mod_revision"]))
             else:
-                self._exact.add(comparison["key"])
+                self._irregular_keys.add(comparison["key"])
             if "value" in comparison:
                 self._reported_values.add((comparison["key"], freeze(comparison["value"])))
 
@@ -119,9 +127,9 @@ class Answers:
         """Record the observations of a completed call; a change may have read its own writes."""
         revision = each.result["revision"] if taken is None else taken - 1
         if each.result.get("succeeded") is not False:
-            self._held(each, revision)
+            self._note_comparisons(each, revision)
         elif _creates(each):
-            self._is_there(_comparisons(each)[0]["key"], revision)
+            self._note_presence(_comparisons(each)[0]["key"], revision)
         for f, asked, answer in _actions(each):
             if f == "range":
                 # A read that is pinned to the revision of its own answer sees the present like any other.
@@ -133,7 +141,7 @@ class Answers:
                 self._deletes_ranges |= "range_end" in asked
                 if "range_end" not in asked:
                     self._deletes.setdefault(asked["key"], []).append(taken)
-                    self._is_there(asked["key"], revision)
+                    self._note_presence(asked["key"], revision)
 
     def _look(
         self, asked: Mapping[str, Any], answer: Mapping[str, Any], revision: int, *, whole: bool
@@ -152,21 +160,21 @@ class Answers:
         value = freeze(cell["value"]) if "value" in cell else None
         self._reported_values.add((key, value))
         if modified is None or modified > revision:
-            self._exact.add(key)
+            self._irregular_keys.add(key)
             return
-        self.made.setdefault(modified, set()).add(key)
+        self.changed_keys.setdefault(modified, set()).add(key)
         if value is not None:
             self._modified.setdefault((key, value), set()).add(modified)
         if key in self.keys:
             reported = cell.get("version"), cell.get("create_revision")
             self._observations.setdefault(key, []).append(_Observation(revision, modified, value, *reported))
-            self._names_creations |= reported[1] is not None
+            self._reports_create_revisions |= reported[1] is not None
 
-    def _is_there(self, key: str, revision: int) -> None:
+    def _note_presence(self, key: str, revision: int) -> None:
         if key in self.keys:
-            self._there.setdefault(key, []).append(_Observation(revision, revision))
+            self._presences.setdefault(key, []).append(_Observation(revision, revision))
 
-    def _held(self, each: Call, revision: int) -> None:
+    def _note_comparisons(self, each: Call, revision: int) -> None:
         """Note the comparisons of a change that held, as observations of the revision before it."""
         for comparison in _comparisons(each):
             key, modified = comparison["key"], comparison.get("mod_revision")
@@ -186,7 +194,7 @@ class Answers:
             each = described[writer]
             otherwise = each.value.get("failure") or ()
             if not any("put" in action for action in otherwise):
-                self._held(each, revision - 1)
+                self._note_comparisons(each, revision - 1)
             for f, asked, _ in _actions(each):
                 if f == "put":
                     self._puts.setdefault(asked["key"], []).append(revision)
@@ -208,12 +216,14 @@ class Answers:
                 return None
             if observation.modified == revision:
                 fits = after is not None and observation.value in (None, freeze(after.value))
-                return (0, 0) if fits and after and observation.version in (None, after.version) else None
-        there = _next(self._there.get(key, ()), revision)
-        if there is not None and (observation is None or there.at < observation.at):
-            observation = there
+                return (
+                    Rank(NEEDED) if fits and after and observation.version in (None, after.version) else None
+                )
+        presence = _next(self._presences.get(key, ()), revision)
+        if presence is not None and (observation is None or presence.at < observation.at):
+            observation = presence
         if observation is None:
-            return 1, 0
+            return Rank(UNOBSERVED)
         if after is not None and not observation.modified and not self._may_go(key, revision, observation.at):
             return None
         return self._rank_by(observation, key, before, after, revision)
@@ -230,26 +240,27 @@ class Answers:
         """Rank a change by what is seen of its key later."""
         puts = _between(self._puts.get(key, ()), revision, observation.modified or observation.at)
         if not observation.modified:
-            # The key must be gone by then, and who deletes it as planned must find it.
+            # The key must be absent at the observation, and each completed delete before that must have found
+            # the key.
             deletes = _between(self._deletes.get(key, ()), revision, observation.at)
             needed = (not deletes and not puts) if after is None else (deletes > puts and before is None)
         elif observation.version is None:
             # The key must be there by then.
             needed = after is not None and before is None and not puts
             if after is not None and not needed:
-                return 1, 0
+                return Rank(UNOBSERVED)
             if after is None and puts:
-                return 1, 0
+                return Rank(UNOBSERVED)
         else:
             # More puts are missing, or enough are planned that the key must have been deleted before.
             missing = observation.version - (0 if before is None else before.version) - puts
             needed = missing > 0 if after is not None else missing < 0
-        return (0, observation.at) if needed else (2, -observation.at)
+        return Rank(NEEDED, observation.at) if needed else Rank(OVERWRITTEN, -observation.at)
 
     def visible(self, key: str, cell: Cell, revision: int) -> Hashable:
         """Return the part of a key's cell that is still observable; `revision` is the next to be taken."""
         value = freeze(cell.value)
-        if key in self._exact:
+        if key in self._irregular_keys:
             return key, value, *cell[1:]
         observation = _next(self._observations.get(key, ()), revision)
         compared = cell.mod_revision if (key, cell.mod_revision) in self._compared else None
@@ -273,7 +284,7 @@ class Answers:
         place = bisect_left(some, since, key=lambda observation: observation.at)
         for observation in some[place:]:
             full = None not in (observation.version, observation.value) and (
-                observation.created is not None or not self._names_creations
+                observation.created is not None or not self._reports_create_revisions
             )
             if observation.at <= revision and (full or not observation.modified):
                 return True

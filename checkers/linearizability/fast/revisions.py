@@ -317,7 +317,7 @@ class _Search:
         replaced = store.replaced
         ranks = [answers.rank(key, held, store.cells.get(key), revision) for key, held in replaced.items()]
         store.undo(replaced)
-        if not ranks or not answers.made.get(revision, set()) <= replaced.keys():
+        if not ranks or not answers.changed_keys.get(revision, set()) <= replaced.keys():
             return None
         return None if None in ranks else max(rank for rank in ranks if rank is not None)
 

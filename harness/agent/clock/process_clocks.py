@@ -71,8 +71,25 @@ WHICH = struct.Struct("=Q")
 SETTING = struct.Struct("=qqqd")
 """since, ahead, offset, rate: see `setting.c`."""
 
-# Places of 64-bit words: at the end of `struct clocks`, and in `struct evidence` of `shim.c`.
-SKIPPED, MODE, MARKS_USED, MARKS = 9, 10, 11, 12
+
+class _Clocks(ctypes.Structure):
+    """`struct clocks` of `setting.c`, up to the marks that follow it."""
+
+    _fields_ = (
+        ("which", ctypes.c_uint64),
+        ("settings", ctypes.c_char * (2 * SETTING.size)),
+        ("skipped", ctypes.c_int64),
+        ("mode", ctypes.c_int64),
+        ("marks_used", ctypes.c_int64),
+    )
+
+
+# The files are mapped as arrays of 64-bit words. These are places in `struct clocks`,
+SKIPPED = _Clocks.skipped.offset // WHICH.size
+MODE = _Clocks.mode.offset // WHICH.size
+MARKS_USED = _Clocks.marks_used.offset // WHICH.size
+MARKS = ctypes.sizeof(_Clocks) // WHICH.size
+# and these in `struct evidence` of `shim.c`.
 CHANGES, OBSTACLE, USED, SLEEPERS = 1, 2, 3, 4
 SLOT_WORDS = 5
 EVIDENCE_WORDS = SLEEPERS + SLOT_WORDS * 2048 + 512
@@ -93,7 +110,7 @@ DOUBTS = (
     "keeps waiting, but was never seen to read its clock",
 )
 ABANDONED_AFTER = SECOND // 4
-"""A slot that is not renewed for this long, while all threads sleep, is of one that is dead or stopped."""
+"""If all threads sleep, a thread that has not renewed its slot for this long is dead or stopped."""
 
 TEST_OFFSET_SECONDS = 1e9
 """An offset, in seconds, that no clock has by accident."""

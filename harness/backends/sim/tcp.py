@@ -59,6 +59,10 @@ class _End:
     waiting_since: int = 0
 
 
+CONNECTION, PORT, NUMBER, KIND = range(4)
+"""The fields of a segment's header, which is a list since it travels as JSON."""
+
+
 class Tcp:
     """All connections of a cluster."""
 
@@ -78,7 +82,7 @@ class Tcp:
         if end is None:
             return
         end.closed = kind in ("close", "reset")
-        if kind == "close" and 0 in end.missing and end.missing[0][HEADER][3] == "connect":
+        if kind == "close" and 0 in end.missing and end.missing[0][HEADER][KIND] == "connect":
             self._forget(end)  # it gave up connecting
         elif kind != "data" or not self._is_struck(end, body):
             self._enqueue(end, body)
@@ -125,7 +129,7 @@ class Tcp:
                 self.send(node, end.peer, _control(end.name, end.port, "close"))
 
     def _enqueue(self, end: _End, body: Any) -> None:
-        body[HEADER][2] = number = end.sent
+        body[HEADER][NUMBER] = number = end.sent
         end.sent += 1
         end.missing[number] = body
         if end.retry_at is None:
@@ -191,7 +195,7 @@ class Tcp:
             self._set_retry(sender)
 
     def _arrive_reset(self, source: str, destination: str, body: Any, message: int) -> None:
-        end = self._ends[destination].get(body[HEADER][0])
+        end = self._ends[destination].get(body[HEADER][CONNECTION])
         if self._is_reachable(source, destination, message) and end is not None:
             self._abort(end, "reset", message)
 
