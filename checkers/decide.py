@@ -122,7 +122,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     remark = advice = ""
     tested = OK in history.status  # where nothing completed, the search says that nothing was tested
     if model.dependencies and tested and (plain or (usual and isinstance(model, MultiRegister))):
-        from .isolation.check import OVERRULED, SOLVER_MISSING, check_isolation  # noqa: PLC0415  only for transactions
+        from .isolation.check import KNOWN, OVERRULED, SOLVER_MISSING, check_isolation  # noqa: PLC0415  only for transactions
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
@@ -135,6 +135,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
         remark = f" {OVERRULED}" * (OVERRULED in result.reason)
         if result.reason.startswith(SOLVER_MISSING):
             advice = f" {SOLVER_MISSING}"
+        advice += "".join(result.reason.partition(KNOWN)[1:])
     elif weaker and tested:
         raise ModelMismatch(
             f"With --nil-reads, --method, or lists that are not initially empty, only {STRICT} can be "

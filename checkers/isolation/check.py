@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.histories.history import OK, History
 from splitbrain.kernels.runtime import checking
 
-from ..budget import Budget, BudgetExceeded, Watch
+from ..budget import Budget, BudgetExceeded, Watch, with_grace
 from ..models.base import load
 from ..result import CheckResult, Valid, Violation
 from . import levels
@@ -49,6 +49,12 @@ QUICK_CORRECTIONS = 3
 """How often a guessed version order is corrected before the refutations that need no search are tried."""
 MAX_REORDERED_FOR_REMARK = 20_000
 """Transactions, summed over the corrections, that may go into saying which weaker level holds: a second."""
+KNOWN = " It does satisfy "
+EXCLUDED = {
+    "read-atomic": "aborted, intermediate, circular or fractured reads",
+    "read-committed": "aborted, intermediate or circular reads",
+}
+"""The levels that need no order of writes, the strongest first, with the anomalies that each excludes."""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 UNCONFIRMED = "The witness is too large for the verifier to confirm this at once."
 OVERRULED = "The inferred dependencies wrongly refuted the history. Please report this bug."
@@ -79,13 +85,13 @@ def check_isolation(
     start = clock()
     budget = budget or Budget()
     watch = Watch(budget)
+    inference: Inference | None = None
     try:
         watch.begin("reading the transactions")
         watch.look()
         with checking(watch.look):
-            inference: Inference = load(model.dependencies)(history, initial or {})
-            if assume:
-                inference = inference.assuming(assume)
+            inferred: Inference = load(model.dependencies)(history, initial or {})
+            inference = inferred.assuming(assume) if assume else inferred
             watch.begin("inferring dependencies")
             if OK in history.status:
                 verdict = _decide(inference, consistency, model.name)
@@ -93,15 +99,16 @@ def check_isolation(
                 verdict = CheckResult(consistency, "unknown", METHOD, UNTESTED)
     except BudgetExceeded as exceeded:
         reason = f"The history was not decided: {exceeded} was reached."
-        verdict = CheckResult(consistency, "unknown", METHOD, reason)
+        known = "" if inference is None else _what_is_excluded(inference, consistency, budget)
+        verdict = CheckResult(consistency, "unknown", METHOD, reason + known)
     is_real: Valid = False
-    if verdict.violations:
+    if verdict.violations and inference is not None:
         from .second_opinion import opinion  # noqa: PLC0415  a valid history needs no verifier
 
         is_real = opinion(inference, model, consistency, assume, verdict.violations[0], budget)
         # One of the two is wrong, and only a search could say which.
         verdict = verdict if is_real else CheckResult(consistency, "unknown", METHOD, OVERRULED)
-    if is_real:
+    if is_real and inference is not None:
         holds: str | None = ""
         with suppress(BudgetExceeded), checking(watch.look):
             holds = _strongest_holding(inference, consistency, verdict.violations, model.name)
@@ -120,6 +127,17 @@ def check_isolation(
         assumed = verdict.certificate and {**verdict.certificate, "assume": assume}
         verdict = replace(verdict, reason=f"{verdict.reason} Assumed: {assume}.", certificate=assumed)
     return replace(verdict, operations=len(history), seconds=clock() - start)
+
+
+def _what_is_excluded(inference: Inference, consistency: str, budget: Budget) -> str:
+    """Return a sentence on the weaker level that holds whatever the order of writes is, if one is shown quickly."""
+    with suppress(BudgetExceeded), checking(Watch(with_grace(budget)).look):
+        if inference.undecided or inference.flaws():
+            return ""
+        for level, excluded in EXCLUDED.items():
+            if level in levels.implied(consistency) and not _weak_violations(inference, level):
+                return f"{KNOWN}{level}, so it has no {excluded}."
+    return ""
 
 
 def _decide(inference: Inference, consistency: str, model: str, most_reordered: float = inf) -> CheckResult:

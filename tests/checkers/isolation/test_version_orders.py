@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation import rw_register
 from splitbrain.checkers.models import RwRegister
@@ -67,3 +68,13 @@ def test_the_search_changes_no_verdict_of_the_solver(count, monkeypatch):
             assert verify(result.certificate, history).holds is not False, (seed, level)
             verdicts.add(result.valid)
     assert verdicts == {True, False}
+
+
+def test_a_check_that_runs_out_of_time_says_what_is_excluded(monkeypatch):
+    def out_of_time(*_):
+        raise BudgetExceeded("the time limit")
+
+    monkeypatch.setattr(rw_register.RwRegisters, "_searched", out_of_time)
+    result = check_history(stale_readers(Random(1), 200, lag=15), RwRegister, consistency="serializable")
+    assert result.valid == "unknown"
+    assert "It does satisfy read-atomic, so it has no aborted" in result.reason
