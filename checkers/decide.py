@@ -133,8 +133,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
         if weaker or result.valid != "unknown":
             return result
         remark = f" {OVERRULED}" * (OVERRULED in result.reason)
-        if result.reason.startswith(SOLVER_MISSING):
-            advice = f" {SOLVER_MISSING}"
+        advice = f" {SOLVER_MISSING}" * result.reason.startswith(SOLVER_MISSING)
         advice += "".join(result.reason.partition(KNOWN)[1:])
     elif weaker and tested:
         raise ModelMismatch(

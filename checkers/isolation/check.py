@@ -130,7 +130,7 @@ def check_isolation(
 
 
 def _what_is_excluded(inference: Inference, consistency: str, budget: Budget) -> str:
-    """Return a sentence on the weaker level that holds whatever the order of writes is, if one is shown quickly."""
+    """Return a sentence on a weaker level that holds whatever the order of writes is, if there is one."""
     with suppress(BudgetExceeded), checking(Watch(with_grace(budget)).look):
         if inference.undecided or inference.flaws():
             return ""
