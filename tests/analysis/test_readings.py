@@ -94,7 +94,11 @@ def test_each_command_that_a_question_advises_settles_it(name, tmp_path):
     lines, other = DOUBTFUL[name]
     verdict = splitbrain.check(log := saved(tmp_path, lines))
     assert verdict.valid == "unknown"
-    found = re.search(r"If that is so, use (.*?)\. If not, use (.*?)\.( A|$)", verdict.reason)
+    found = re.search(
+        r"If that is so, use (.*?)\. .*?(?:If not|Otherwise), use (.*?)\.( A|$)", verdict.reason
+    )
+    for further in re.findall(r"If instead .*?, use (.*?)\. [IO]", verdict.reason):
+        assert main(["check", log, *shlex.split(further)]) in (0, 1)
     assert main(["check", log, *shlex.split(found[1])]) == int(not other)
     assert main(["check", log, *shlex.split(found[2])]) == int(other)
 
@@ -134,7 +138,7 @@ def test_an_edited_reading_is_followed_and_travels_with_the_certificate(tmp_path
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("[fields\n", "is no reading"),
+        ("[fields\n", "mine.toml:1:8: Expected"),
         ("version = 2", "its version is 2"),
         ("[feilds]", "no section 'feilds'"),
         ('[fields]\nop = "verb"', "fields.op is 'verb', expected one of client"),

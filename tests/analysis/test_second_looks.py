@@ -46,8 +46,8 @@ def test_a_look_that_is_not_decided_withdraws_nothing(monkeypatch):
 def test_a_history_that_is_invalid_under_the_other_interpretation_too_says_why():
     verdict = splitbrain.check(in_turn(read(0, 0), write(1, 1), write(1, 2), read(0, 1)))
     assert verdict.valid is False
-    assert "invalid even if 0 was the initial value (--initial 0)" in verdict.remarks[0]
-    assert "overwritten by write 2" in verdict.remarks[0]
+    assert "assumes that 0 was the initial value (--initial 0)" in verdict.remarks[0]
+    assert "overwritten by write 2" in verdict.reason
 
 
 def test_all_looks_end_with_their_share_of_the_time(monkeypatch):

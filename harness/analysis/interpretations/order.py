@@ -87,12 +87,11 @@ def are_joined_logs(history: History) -> bool:
         if process in seen or history.invoke[own[0]] < latest:
             return False
         seen.add(process)
-        before = own[0] - 1
-        if counts and history.status[before] == INFO and history.complete[before] != NEVER:
-            counts[-1] += len(own)
-        else:
-            counts.append(len(own))
+        counts.append(len(own))
         latest = max(history.complete[index] for index in own)
+    lasts = list(accumulate(counts, initial=-1))[1:-1]
+    if all(history.status[last] == INFO and history.complete[last] != NEVER for last in lasts):
+        return False
     orders = lgamma(len(history) + 1) - sum(lgamma(count + 1) for count in counts)
     return lgamma(len(counts) + 1) - orders < log(MAX_CHANCE_OF_TURNS)
 

@@ -206,9 +206,7 @@ class _SecondLook:
         if result.valid == "unknown":
             self._is_open = True
             self.remarks = [f"It was not decided whether the history is valid if {words} ({flags})."]
-        elif (
-            result.violations and case.history is self._case.history and result.reason != self._invalid.reason
-        ):
+        elif result.violations and case.history is self._case.history and self._blames_unwritten_value():
             # The certificate stays, since it proves the question as it was asked.
             self.surviving = replace(self._invalid, reason=result.reason, violations=result.violations)
             self.remarks = [f"This assumes that {words} ({flags}). If not: {self._invalid.reason}"]
@@ -218,6 +216,11 @@ class _SecondLook:
                 f"The history is invalid even if {words} ({flags}): {result.violations[0].summary}"
             ]
         return ""
+
+    def _blames_unwritten_value(self) -> bool:
+        """Return whether the first violation is a lone operation that contradicts the initial state."""
+        evidence = self._invalid.violations[0].evidence if self._invalid.violations else {}
+        return len(evidence.get("operations", ())) == 1 and evidence.get("start") is None
 
     def _holds(self, proposal: Proposal) -> bool:
         if all(self._decided(case).valid is True for case in proposal.cases):

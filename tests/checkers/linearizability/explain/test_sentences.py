@@ -156,7 +156,10 @@ TYPES = {
     "a counter that lost": (
         Counter,
         [done(0, "add", 1), done(0, "add", 2), read(1, 1)],
-        "no order of the earlier operations explains read 1 (process 1, position 4): they leave 3.",
+        (
+            "at read 1 (process 1, position 4) the counter had risen by 1 since the beginning, but the"
+            " additions meanwhile sum to at least 3."
+        ),
     ),
     "a bank that made money": (
         Bank,
