@@ -52,7 +52,6 @@ def read_story(replay: Path) -> Story | None:
     if run is not None and (run / STORY).is_file() and not (run / STORY).is_symlink():
         with suppress(UsageError):
             return from_json(Story, load_json(run / STORY, "The story"), str(run / STORY))
-    text = replay.with_suffix(".txt")
-    if replay.is_file() and text.is_file() and not text.is_symlink():
+    if replay.is_file() and (text := replay.with_suffix(".txt")).is_file() and not text.is_symlink():
         return Story(text=text.read_text("utf-8", errors="replace"))
     return None

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from contextlib import chdir
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -128,6 +129,8 @@ def test_the_report_of_a_moved_run_names_its_system_and_says_nothing_of_servers(
     assert [word for word in untrue if word in text] == []
     assert not Path("issue/secret.json").exists()
     assert not list(tmp_path.rglob("index.sqlite"))
+    with chdir("issue"):
+        assert main(["report", ".", "--allow", "code"]) == 0
 
 
 def test_verify_takes_a_run_alone_and_refuses_a_changed_certificate(shape, capsys):
