@@ -41,7 +41,7 @@ from .administration import Administrator, NotDoneError
 from .attached.confinement import confine_to_endpoints
 from .attached.connection_limit import ConnectionLimit
 from .attached.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
-from .attached.heartbeat import beat
+from .attached.heartbeat import beat, has_heartbeat
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .role_sources import role_source
@@ -208,7 +208,7 @@ class SessionPool:
         except UsageError as error:
             self._say({"refused": True})
             raise NotFormedError(str(error), mistake=True) from None
-        if type(adapter).guest_names is not Servers.guest_names:  # or `clean` can't find our data anyway
+        if has_heartbeat(type(adapter)):
             Thread(target=beat, args=(adapter, self._served), daemon=True).start()
 
     def _repeat(

@@ -69,15 +69,15 @@ class Connection:
         answer = self.run(query)
         return () if isinstance(answer, int) else answer
 
-    def run_or_cancel(self, text: str) -> Answer:
-        """Run a statement, and cancel it if it takes long. A commit that waits for a standby then ends."""
+    def run_or_cancel(self, text: str, seconds: float = STALL_SECONDS / 2) -> Answer:
+        """Run a statement, and cancel it after some time. A commit that waits for a standby then ends."""
         answer = self.send(text)
-        self.finish()
+        self.finish(seconds)
         return self.wait(answer)
 
-    def finish(self) -> None:
+    def finish(self, seconds: float = CANCEL_SECONDS) -> None:
         """Wait a moment for the last statement, and then cancel it."""
-        if not wait([self._last], CANCEL_SECONDS).done:
+        if not wait([self._last], seconds).done:
             self.cancel()
             wait([self._last], CANCEL_SECONDS)
 

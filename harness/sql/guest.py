@@ -18,9 +18,9 @@ from ..errors import UndecidedError, UsageError
 from ..guests.hazards import Inspection
 from ..support.guests import new_guest_name
 from ..support.visits import Visit
-from .blocking import Blocking
+from .blocking import PATIENCE_FACTOR, Blocking
 from .calibration import calibrate
-from .connection import Connection, StatementError, close_all
+from .connection import CANCEL_SECONDS, Connection, StatementError, close_all
 from .files import is_temporary, located
 from .statements import FINAL_READS, INITIAL, SAMPLES, SAVEPOINT, UNDO, Statement, fill, probe
 from .trials import MAX_TRANSACTIONS
@@ -83,6 +83,8 @@ class Guest:
         self.remarks: list[str] = []
         self._limits_waits = False
         self._create = self.engine.create
+        self._drop_seconds = CANCEL_SECONDS
+        """How long a DROP may take before it is cancelled. Some databases are slow to change their schema."""
         self._tables: list[str] = []
         self._numbers = count(2)
 
@@ -108,9 +110,11 @@ class Guest:
     def create(self, table: str) -> None:
         """Create a table with the initial rows."""
         self._tables.append(table)  # first, since we may be interrupted while it is made
+        began = time.monotonic()
         try:
             for each in self._create:
                 self.primary.admin.run(each.format(table=table))
+            self._drop_seconds = max(self._drop_seconds, PATIENCE_FACTOR * (time.monotonic() - began))
         except StatementError as error:
             raise UsageError(f"Can't create a scratch table in {self.primary.endpoint}: {error}.") from None
         self.reset(table)
@@ -246,7 +250,7 @@ class Guest:
             ) from None
 
     def _drop(self, table: str) -> None:
-        self.primary.admin.run_or_cancel(f"DROP TABLE {table}")
+        self.primary.admin.run_or_cancel(f"DROP TABLE {table}", self._drop_seconds)
         self._tables.remove(table)
 
     def _exists(self, table: str) -> bool:

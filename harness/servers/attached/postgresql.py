@@ -20,7 +20,8 @@ from splitbrain.systems.topology import Up
 
 REGISTERS = ("register", "read-write")
 LOCK_MILLISECONDS = 500
-HOUSEKEEPING_SECONDS = 5.0
+DDL_SECONDS = 25.0
+"""A distributed database that speaks this protocol may take long to create or drop a table."""
 OUR_STATEMENTS = """
     FROM pg_stat_activity WHERE usename = session_user AND state = 'active' AND pid <> pg_backend_pid()"""
 ABANDONED = f"""
@@ -64,7 +65,7 @@ class PostgreSQLGuest(PostgreSQL):
         self._is_unlogged |= postgresql.inspect(lambda query: db.execute(query).fetchall(), inspection)
 
     def form(self, dbs: Sequence[Db]) -> None:
-        with self._housekeeping(dbs[0]):
+        with self._housekeeping(dbs[0], DDL_SECONDS):
             self._create_tables(dbs[0], "UNLOGGED TABLE" if self._is_unlogged else "TABLE")
 
     def ready(self, db: Db) -> None:
@@ -95,7 +96,7 @@ class PostgreSQLGuest(PostgreSQL):
             return super().final_read(db, key)
 
     def write_guest_heartbeat(self, db: Db, number: int) -> None:
-        with self._housekeeping(db):
+        with self._housekeeping(db, self.timeout):
             self._execute(db, STATEMENTS["w"], {"name": self.guest_prefix + HEARTBEAT_KEY, "value": number})
 
     def guest_names(self, db: Db) -> list[str]:
@@ -106,7 +107,7 @@ class PostgreSQLGuest(PostgreSQL):
     def remove_guest(self, db: Db) -> None:
         with suppress(psycopg.ProgrammingError, psycopg.NotSupportedError):  # as in `_has_abandoned_commits`
             db.execute(CANCEL, (self._commit,))  # those that wait for a standby have our tables locked
-        with self._housekeeping(db):
+        with self._housekeeping(db, DDL_SECONDS):
             db.execute(f"SET LOCAL lock_timeout = {round(500 * self.timeout)}")
             self._execute(db, "DROP TABLE IF EXISTS {cells}, {items}, {sets}")
 
@@ -147,9 +148,9 @@ class PostgreSQLGuest(PostgreSQL):
             return False  # another engine, or an account that may not see its own sessions
 
     @contextmanager
-    def _housekeeping(self, db: Db) -> Iterator[None]:
+    def _housekeeping(self, db: Db, seconds: float) -> Iterator[None]:
         """Make a transaction that is no part of the test, and so waits for no standby."""
-        with self._limited(db, "READ COMMITTED", max(self.timeout, HOUSEKEEPING_SECONDS)):
+        with self._limited(db, "READ COMMITTED", seconds):
             db.execute(
                 "SELECT set_config('synchronous_commit', 'local', true) "
                 "WHERE current_setting('synchronous_standby_names', true) <> ''"
