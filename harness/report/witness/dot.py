@@ -52,7 +52,8 @@ def render_dot(verdict: Mapping[str, Any]) -> str | None:
 
 def _violation(prefix: str, witness: Witness) -> Iterator[str]:
     graph = witness.graph()
-    for _, operation in graph.nodes(data="event"):
+    for position in graph:
+        operation = graph.nodes[position]["event"]
         crashed = operation.complete is None
         styles = [*([UNFINISHED_STYLE] if crashed else []), *([BLAMED_STYLE] if operation.blamed else [])]
         where = f"{operation.by}, {operation.place}"

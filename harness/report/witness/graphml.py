@@ -18,7 +18,8 @@ def render_graphml(verdict: Mapping[str, Any]) -> str | None:
     whole: nx.DiGraph[str] = nx.DiGraph()
     for number, witness in enumerate(each for each in witnesses if each.operations):
         graph = witness.graph()
-        for position, event in graph.nodes(data="event"):
+        for position in graph:
+            event = graph.nodes[position]["event"]
             fields = {"label": event.label, "by": event.by, "place": event.place, "blamed": event.blamed}
             whole.add_node(f"v{number}_{position}", violation=witness.summary, **fields)
         for source, target, edge in graph.edges(data=True):

@@ -123,7 +123,7 @@ class Witness(NamedTuple):
             for some in (self.edges, self.cycle)
         )
         graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
-        graph.remove_nodes_from([position for position, event in graph.nodes(data="event") if event is None])
+        graph.remove_nodes_from([position for position in graph if "event" not in graph.nodes[position]])
         return graph
 
     @property
