@@ -255,6 +255,7 @@ def _commands(
     code = [str(directory.path / CODE)] if (directory.path / CODE).is_dir() else []
     with_code = shlex.join([str(directory.path), *allowing(code)])
     allowed = shlex.join([str(directory.path), *allowing([*code, *spec.endpoints.values()])])
+    issue = shlex.quote(f"issue-{directory.path.resolve().name}")  # that of another run may be there already
     repeats = is_simulated(spec.on)
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
     yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
@@ -266,7 +267,7 @@ def _commands(
         elif real_only:
             if not spec.plan.trials:  # a trial is as small as it gets
                 yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
-            yield "Write a report for the maintainers", f"splitbrain report {path} --issue issue"
+            yield "Write a report for the maintainers", f"splitbrain report {path} --issue {issue}"
         else:
             yield (
                 "Find a small simulated run with the same violation",

@@ -57,7 +57,7 @@ def test_a_failure_prints_the_story_without_the_frames_of_the_harness(project):
         ["*ViolationFound: LIN with seed *", "*What happened*", "*loses power*", "*replay file: *"]
     )
     result.stdout.no_fnmatch_line("*simulating.py*")
-    (kept,) = (project.path / "kept").rglob("*.json")
+    (kept,) = (project.path / "kept").glob("*/*.json")
     assert kept.parent.name == "test_a_failure_prints_the_story_without_the_frames_of_the_harness.py-test_it"
 
 
