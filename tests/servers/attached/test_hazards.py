@@ -59,23 +59,34 @@ def database(server, request):
     assert not server.ask("SELECT tablename FROM pg_tables WHERE tablename LIKE 'splitbrain%'", url)
 
 
-@pytest.mark.every_push
-def test_a_publication_gets_none_of_our_rows(splitbrain, database):
+@pytest.fixture
+def published(database):
+    """The URL of a database that publishes all tables, and a function that counts the changes to be sent."""
     url, ask = database
+    slot = url.rpartition("/")[2]
     ask("CREATE PUBLICATION everything FOR ALL TABLES")
-    ask("SELECT pg_create_logical_replication_slot('copy', 'pgoutput')")
-    assert "unlogged" in splitbrain("sql", url, "--trials", 1, "--level", "serializable").said
-    assert "unlogged" in splitbrain("run", "postgresql", "--at", url, *BRIEFLY).said
-    assert_refused(splitbrain("run", "postgresql", "--at", url, *FAULT), "publication")
-    assert_refused(splitbrain("sql", url, "--replica", url), "publication")
+    ask(f"SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')")
     options = "'proto_version', '1', 'publication_names', 'everything'"
-    changes = f"pg_logical_slot_peek_binary_changes('copy', NULL, NULL, {options})"
-    assert ask(f"SELECT count(*) FROM {changes}") == "0"
-    accepted = splitbrain(
-        "run", "postgresql", "--at", url, *FAULT, "--faults=none", *BRIEFLY, "--accept=publication"
-    )
-    assert "Accepted at" in accepted.said
-    assert ask(f"SELECT count(*) FROM {changes}") != "0"
+    changes = f"SELECT count(*) FROM pg_logical_slot_peek_binary_changes('{slot}', NULL, NULL, {options})"
+    return url, lambda: int(ask(changes))
+
+
+@pytest.mark.every_push
+def test_a_publication_gets_none_of_our_rows(splitbrain, published):
+    url, count_changes = published
+    assert "unlogged" in splitbrain("sql", url, "--trials", 1, "--level", "serializable").said
+    assert_refused(splitbrain("run", "postgresql", "--at", url, *FAULT), "publication")
+    assert count_changes() == 0
+
+
+def test_it_does_once_its_owner_accepts_that(splitbrain, published):
+    url, count_changes = published
+    run = ["run", "postgresql", "--at", url, *BRIEFLY]
+    assert "unlogged" in splitbrain(*run).said
+    assert_refused(splitbrain("sql", url, "--replica", url), "publication")
+    assert count_changes() == 0
+    assert "Accepted at" in splitbrain(*run, *FAULT, "--faults=none", "--accept=publication").said
+    assert count_changes() > 0
 
 
 @pytest.mark.parametrize(

@@ -83,7 +83,6 @@ def test_an_interrupted_run_ends_its_fault(splitbrain, store, wait_until, sent):
     assert "did not clean up" not in splitbrain("runs").err
 
 
-@pytest.mark.every_push
 def test_the_next_command_tells_what_a_killed_run_has_left(splitbrain, store, wait_until):
     process = under_a_fault(splitbrain, store, wait_until)
     process.kill()
@@ -167,18 +166,27 @@ def test_an_ending_command_that_fails_or_hangs_is_no_pass(splitbrain, store):
     assert "`sleep 600` has yet to end it" in splitbrain("runs").err
 
 
-@pytest.mark.every_push
-def test_a_stored_run_needs_allow(splitbrain, store):
+def convicted_run(splitbrain, store):
     (splitbrain.folder / "wrong.py").write_text(WRONG)
     options = ["--at", store.url, *MARK, "--faults", "none", "--time-limit", 1, "--json"]
     ended = splitbrain("run", "./wrong.py:Wrong", *options)
     assert ended.code == 1, ended
     _, _, run, *allow = shlex.split(ended.json["replay"])
     assert allow == ["--allow", store.public]
+    return run
+
+
+@pytest.mark.every_push
+def test_a_stored_run_needs_allow(splitbrain, store):
+    run = convicted_run(splitbrain, store)
     for verb in ("replay", "shrink"):
         refused = splitbrain(verb, run, SPLITBRAIN_PASSWORD=PASSWORD)
         assert refused.code == 64, refused
         assert "`touch on`" in refused.said
+
+
+def test_it_is_checked_without_that_and_replayed_with_it(splitbrain, store):
+    run = convicted_run(splitbrain, store)
     assert splitbrain("check", run).code == 1
     assert splitbrain("report", run).code == 0
     assert splitbrain("replay", run, "--allow", store.url).code == 1
