@@ -101,7 +101,7 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def is_attached(self) -> bool:
-        """Whether it is only the endpoint of a system that runs already, whose processes we don't see."""
+        """Whether it is only the endpoint of a running system, whose processes we don't see."""
         return self.up_when == "attached"
 
     @property

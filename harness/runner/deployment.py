@@ -1,7 +1,7 @@
 """Turns the system of a real run into launches, and those into a cluster.
 
 There are four sources of launches: nodes that our runtime steps, Maelstrom programs, the roles of an adapter,
-and the endpoints of a system that runs already. `source_of_launches` is the one place that tells them apart.
+and the endpoints of a running system. `source_of_launches` is the one place that tells them apart.
 """
 
 from __future__ import annotations
@@ -229,7 +229,7 @@ UNLIMITED_RATE = 5_000
 
 
 class Attached(Roles):
-    """The endpoints of a system that runs already. Nothing is launched."""
+    """The endpoints of a running system. Nothing is launched."""
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         from ..servers.attached.settings import admit, endpoints_of  # noqa: PLC0415  few runs need it

@@ -30,7 +30,7 @@ COMPOSE = "server.compose"
 """The ID of a resolved compose project, which has the images of its services."""
 LOAD, CHECK, WITHOUT = PROJECT_OPTIONS = "server.load", "server.check", "server.without"
 AT, COMMANDS = "server.at", "server.commands"
-"""The endpoints of a system that runs already, with blanks between them, and its faults."""
+"""The endpoints of a running system, with blanks between them, and its faults."""
 ACCEPT, RECOVERY = "server.accept", "server.recovery"
 """The hazards that its owner accepts, with commas between them, and the seconds that it has to recover."""
 STEPS_OF_A_FAULT = ("begin", "end", "probe")
@@ -38,12 +38,12 @@ STEPS_OF_A_FAULT = ("begin", "end", "probe")
 
 
 def is_attached(settings: Iterable[str]) -> bool:
-    """Return whether some settings, as they are typed, name a system that runs already."""
+    """Return whether some settings, as they are typed, name a running system."""
     return any(word.partition("=")[0] == AT for word in settings)
 
 
 def is_attached_setting(name: str) -> bool:
-    """Return whether a setting is about a system that runs already (`attached/settings.py`)."""
+    """Return whether a setting is about a running system (`attached/settings.py`)."""
     of_faults = tuple(f"server.{step}." for step in STEPS_OF_A_FAULT)
     return name in (AT, COMMANDS, ACCEPT, RECOVERY) or name.startswith(of_faults)
 

@@ -57,7 +57,7 @@ class Deployment:
     nodes: Sequence[tuple[str, str, str, str]] = ()
     model: str = ""
     guest: str = ""
-    """The name of our data on a system that runs already."""
+    """The name of our data on a running system."""
     clients_per_node: int = 1
     operations: int = 0
     """About how many operations the run sends."""

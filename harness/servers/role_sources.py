@@ -102,7 +102,7 @@ class ProjectWithoutAdapter(ProjectRoles):
 
 
 class EndpointRoles(RoleSource):
-    """The endpoints of a system that runs already, as the nodes of one role."""
+    """The endpoints of a running system, as the nodes of one role."""
 
     may_mount_unasked = False
 

@@ -89,7 +89,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     reach: tuple[Reach, ...] | None = None
     """Reachability over time. Only simulation knows it for certain."""
     left_behind: tuple[str, ...] = ()
-    """What could not be undone on a system that runs already, in sentences."""
+    """What could not be undone on a running system, in sentences."""
     inspection: tuple[str, ...] = ()
     """What was accepted on a running system, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()

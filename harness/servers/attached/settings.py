@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -18,6 +17,7 @@ from msgspec import Meta, Struct
 from ...errors import UsageError
 from ...guests.hazards import hazards_in
 from ...plugins.allowed_code import allowed_urls, allowing, is_named_by_user
+from ...support.durations import seconds_in
 from ...support.guests import PASSWORD, Endpoint
 from ...support.typed_json import from_json, load_text, parse_toml, to_json
 from ..builds import ACCEPT, AT, CHECK, COMMANDS, LOAD, RECOVERY, STEPS_OF_A_FAULT
@@ -73,9 +73,9 @@ def recovery_of(settings: Mapping[str, Any]) -> float | None:
     """Return the seconds that the user gives the system to recover, if any. Raises UsageError."""
     if RECOVERY not in settings:
         return None
-    with suppress(TypeError, ValueError):
-        if 0 < (seconds := float(settings[RECOVERY])) <= MAX_RECOVERY_SECONDS:
-            return seconds
+    seconds = seconds_in(str(settings[RECOVERY]))
+    if seconds is not None and 0 < seconds <= MAX_RECOVERY_SECONDS:
+        return seconds
     raise UsageError(f"--recovery takes seconds, up to {MAX_RECOVERY_SECONDS:,}, not {settings[RECOVERY]!r}.")
 
 
