@@ -1,0 +1,211 @@
+"""The bugs in `benchmarks/held_out_bugs` are real: each has a schedule that only the correct system passes.
+
+Each schedule has the name of its bug's file, whose docstring describes it.
+"""
+
+import runpy
+from pathlib import Path
+
+import pytest
+from all_nodes import AllNodes
+from scripted_cluster import nothing
+from test_new_bugs import elect, write_and_read
+from test_new_raft_bugs import sharded, with_entries
+from test_studied_bugs import led_by_n1, write_several
+
+import splitbrain
+
+FOLDER = Path(__file__).parents[2] / "benchmarks" / "held_out_bugs"
+
+
+def raft_step_down_rolls_back(system):
+    cluster = led_by_n1(system, 3)
+    cluster.cut_off("n3")
+    cluster.write("n1", 2)
+    cluster.cut_off("n1")
+    cluster.lose = lambda src, dest, body: body["type"] == "append_entries"
+    cluster.elect("n2")
+    cluster.run(1)
+    cluster.lose = nothing
+    cluster.elect("n3")
+    cluster.read("n3")
+    return cluster.violations()
+
+
+def raft_match_kept(system):
+    cluster = led_by_n1(system, 5)
+    cluster.cut_off("n1", "n2")
+    write_several(cluster, "n1")
+    cluster.elect("n3")
+    cluster.cut_off("n2")
+    cluster.run(0.3)
+    cluster.cut_off("n2", "n3")
+    cluster.elect("n1")
+    cluster.cut_off("n1", "n4")
+    cluster.write("n1", 2)
+    cluster.elect("n5")
+    cluster.run(0.3)
+    cluster.read("n5")
+    return cluster.violations()
+
+
+def raft_old_snapshot_restored(system):
+    cluster = led_by_n1(system, 3, snapshot_after=3)
+    cluster.cut_off("n3")
+    write_several(cluster, "n1")
+    cluster.cut_off()
+    cluster.delay = lambda src, dest, body: body["type"] == "install_snapshot" and not cluster.delayed
+    cluster.run(0.5)
+    cluster.write("n1", 2)
+    cluster.run(0.1)
+    cluster.deliver_delayed()
+    cluster.cut_off("n1")
+    cluster.elect("n3")
+    cluster.read("n3")
+    return cluster.violations()
+
+
+def raft_dropped_tail_returns(system):
+    cluster = led_by_n1(system, 3, snapshot_after=3)
+    cluster.cut_off("n1")
+    for _ in range(2):
+        write_several(cluster, "n1")
+    cluster.elect("n2")
+    write_several(cluster, "n2")
+    cluster.cut_off()
+    cluster.lose = with_entries
+    cluster.run(0.5)
+    cluster.restart("n1")
+    cluster.run(0.1)
+    return cluster.violations()
+
+
+def paxos_acceptance_expires(system):
+    cluster = AllNodes(system)
+    cluster.ask("proposer1", "propose", "X")
+    cluster.talk()
+    cluster.run(1.1)
+    cluster.ask("proposer2", "propose", "Y")
+    cluster.talk()
+    return cluster.violations()
+
+
+def multipaxos_logs_misaligned(system):
+    cluster = AllNodes(system)
+    elect(cluster, "n1", "n2")
+    cluster.ask("n1", "write", "X")
+    cluster.talk(only=("accept", "accepted"))
+    cluster.ask("n1", "write", "Y")
+    cluster.talk("n1", "n3", only=("accept", "accepted"))
+    elect(cluster, "n3", "n2")
+    cluster.ask("n3", "read")
+    cluster.talk("n3", "n2")
+    return cluster.violations()
+
+
+def multipaxos_catch_up_keeps_own(system):
+    cluster = AllNodes(system)
+    elect(cluster, "n1", "n2")
+    cluster.ask("n1", "write", "X")
+    cluster.lose()
+    elect(cluster, "n2", "n3")
+    write_and_read(cluster, "n2", "n3")
+    cluster.time_out("n2", "beat")
+    cluster.talk()
+    return cluster.violations()
+
+
+def read_cells(cluster, *cells):
+    cluster.run(0.3)
+    cluster.ask("coordinator", "txn", [["r", cell, None] for cell in cells])
+    cluster.run(0.03)
+    return cluster.violations()
+
+
+def two_phase_commit_id_reused(system):
+    cluster = AllNodes(system)
+    cluster.ask("coordinator", "txn", [["append", "c", 1]])
+    cluster.run(0.03, only=("prepare",))
+    cluster.kill("coordinator")
+    cluster.ask("coordinator", "txn", [["append", "f", 1]])  # a cell of the same participant
+    return read_cells(cluster, "c", "f")
+
+
+def two_phase_commit_recovery_aborts_active(system):
+    cluster = AllNodes(system)
+    cluster.ask("coordinator", "txn", [["append", "c", 1], ["append", "d", 1]])
+    late = cluster.take("participant2", "prepare")
+    cluster.run(0.15)
+    cluster.arrive(late)
+    return read_cells(cluster, "c", "d")
+
+
+def primary_backup_copied_before_logged(system):
+    cluster = AllNodes(system)
+    cluster.slow_disks.add("server1")
+    cluster.ask("server1", "read")
+    cluster.talk(only=("copy",))
+    cluster.power_cut("server1")
+    cluster.ask("server1", "write", "Y")
+    cluster.talk()
+    cluster.ask("server1", "read")
+    cluster.talk()
+    cluster.run(2, "view_service", "server2", "server3")
+    cluster.ask("server2", "read")
+    cluster.talk("server2", "server3")
+    return cluster.violations()
+
+
+def quorum_kv_round_name_reused(system):
+    cluster = AllNodes(system)
+    cluster.ask("n5", "write", 1)
+    cluster.talk()
+    cluster.ask("n1", "read")
+    cluster.deliver(only=("query",))
+    late = [cluster.take("n1", "found") for _ in range(2)]
+    cluster.lose()
+    cluster.ask("n5", "write", 2)
+    cluster.talk("n3", "n4", "n5")
+    cluster.kill("n1")
+    cluster.ask("n1", "read")
+    for message in late:
+        cluster.arrive(message)
+    cluster.talk()
+    return cluster.violations()
+
+
+def sharded_handover_acked_early(system):
+    cluster = sharded(system)
+    cluster.lose = lambda src, dest, body: src == "replica2-1" and body.get("entries")
+    cluster.administer("map1", "leave", group="replica1")
+    cluster.run(0.3)
+    cluster.cut_off("replica2-1")
+    cluster.elect("replica2-2")
+    cluster.cut_off()
+    cluster.lose = nothing
+    cluster.run(3)
+    for leader in ("replica1-1", "replica2-2"):
+        cluster.read(leader)
+    return cluster.violations() if cluster.values_read() == [1, 1] else {"LIVE"}
+
+
+each_bug = pytest.mark.parametrize("name", sorted(each.stem for each in FOLDER.glob("*.py")))
+
+
+def buggy_system(name):
+    return runpy.run_path(str(FOLDER / f"{name}.py"))[name.title().replace("_", "")]
+
+
+@pytest.mark.nightly
+@each_bug
+def test_only_the_system_with_the_bug_fails_its_schedule(name):
+    buggy, schedule = buggy_system(name), globals()[name]
+    assert schedule(buggy)
+    assert not schedule(buggy.__base__)
+
+
+@pytest.mark.nightly
+@each_bug
+def test_the_bug_does_not_show_without_faults(name, tmp_path):
+    system = f"{FOLDER / name}.py:{buggy_system(name).__name__}"
+    assert splitbrain.run(system, store=tmp_path, on="sim", faults=[], seed=1, time_limit=3).valid is True
