@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from ..compat.findings import current_id
-from ..findings.catalog import CLOSED, WANTING, Finding, failing_change, findings, moves
+from ..findings.catalog import CLOSED, OPEN_STATES, Finding, failing_change, findings, moves
 from ..findings.fingerprint import broader_ids
 from ..findings.marks import Remark, read_remarks
 from ..findings.nights import Change, Night, read_nights
@@ -66,7 +66,7 @@ class CampaignFinding:
     @property
     def is_wanting(self) -> bool:
         """Whether it failed, and needs attention."""
-        return self.night.is_failing and self.finding.state in WANTING
+        return self.night.is_failing and self.finding.state in OPEN_STATES
 
     def to_json(self) -> dict[str, Any]:
         """Return what `splitbrain findings --json` has, and what is true of this campaign alone."""
@@ -182,7 +182,7 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
 def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:
     """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
     said = _said(finding, runs, known)
-    if not said or finding.state not in WANTING or finding.remark.fixed_by:
+    if not said or finding.state not in OPEN_STATES or finding.remark.fixed_by:
         return finding
     until = min(each.until for each in said)
     why = ", ".join(dict.fromkeys(each.why for each in said if each.why))

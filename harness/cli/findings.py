@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
-from ..findings.catalog import SMALLEST, WANTING, Finding, find, runs_of, split_off
+from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
 from ..findings.marks import change_remark
 from ..plugins.revisions import commit_of
@@ -161,7 +161,9 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
     printed with its story and its handlers.
     """
     with open_findings(store) as (_, found):
-        chosen = [find(found, each) for each in names] or [each for each in found if each.state in WANTING]
+        chosen = [find(found, each) for each in names] or [
+            each for each in found if each.state in OPEN_STATES
+        ]
     for finding in chosen:
         if finding.is_simulated:
             try:
@@ -204,7 +206,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
             )
     failed = {name for night in nights for name in (*night.showed, *[night.finding] * night.is_failing)}
     with open_findings(store) as (_, found):
-        wanting = {name for each in found if each.state in WANTING for name in (each.id, *each.also)}
+        wanting = {name for each in found if each.state in OPEN_STATES for name in (each.id, *each.also)}
     if json_output:
         emit(json.dumps({"findings": to_json(nights)}))
     elif not chosen:

@@ -34,10 +34,10 @@ SMALLEST = "findings"
 STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
 """Those that need attention come first. `overdue`: known until a day that has passed. `gone`: its replay has
 passed, and no run has shown it since. `seeded`: seen only with a seeded bug."""
-WANTING = STATES[:3]
+OPEN_STATES = STATES[:3]
 CLOSED = ("gone", "fixed")
 
-MOVED = (
+APPLY_MOVES = (
     "DROP TABLE IF EXISTS temp.found",
     "DROP TABLE IF EXISTS temp.moved",
     "CREATE TEMP TABLE moved AS SELECT key AS what, value AS finding FROM json_each(:moved)",
@@ -70,20 +70,20 @@ UNION ALL
 SELECT coalesce(moved.finding, others.finding), bugs, revision, 0, runs, first, last
 FROM others LEFT JOIN moved ON what = others.finding WHERE others.finding <> ''
 """
-"""How often each finding was seen, by what may explain it."""
+"""How often each finding was seen, for each set of seeded bugs and each revision."""
 TOTALS = """
 SELECT system, bugs, runs FROM totals WHERE fault = '' AND verdict NOT IN ('damaged', 'running')
 UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
 UNION ALL SELECT system, bugs, -count(*) FROM runs
     WHERE is_replay AND verdict NOT IN ('damaged', 'running') GROUP BY system, bugs
 """
-EASIEST = """
+EASIEST_RUN_OF_EACH = """
 SELECT finding, path, backend, bugs, sentence,
     min(operations + 1e9 * is_replay + 2e9 * (backend <> 'sim') + 4e9 * (bugs <> ''))
 FROM found GROUP BY finding
 """
 """The run of each finding that is repeated first: one without a seeded bug, simulated, and short."""
-ALIKE = """
+RUNS_OF_THE_SAME_CASE = """
 SELECT other.path, found.finding
 FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
 LEFT JOIN found ON found.path = other.path WHERE one.path = ?
@@ -161,7 +161,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         if night.campaign != without:
             nights.setdefault(moved.get(night.finding, night.finding), []).append(night)
     newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
-    easiest = {row["finding"]: row for row in ask(EASIEST)}
+    easiest = {row["finding"]: row for row in ask(EASIEST_RUN_OF_EACH)}
     totals: dict[tuple[str, str], int] = {}
     for row in ask(TOTALS):
         totals[row["system"], row["bugs"]] = totals.get((row["system"], row["bugs"]), 0) + row["runs"]
@@ -324,7 +324,7 @@ def moves(remarks: Mapping[str, Remark], index: Index | None = None) -> dict[str
 def _regroup(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
     """Apply the merges and splits of `findings.toml` to the index's temporary table `found`; return them."""
     moved = moves(remarks, index)
-    for statement in MOVED:
+    for statement in APPLY_MOVES:
         index.ask(statement, {"moved": json.dumps(moved)} if ":moved" in statement else ())
     return moved
 
@@ -369,7 +369,7 @@ def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index
     if easiest["backend"] == "sim":
         kept = run / REPLAY
         return {"replay": kept if kept.is_file() else run, "repeated": None}
-    alike = index.ask(ALIKE, [easiest["path"]])
+    alike = index.ask(RUNS_OF_THE_SAME_CASE, [easiest["path"]])
     showed = {row["path"] for row in alike if row["finding"] == names[0]}
     return {"replay": run, "repeated": (len(showed), len({row["path"] for row in alike}))}
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from ..findings.catalog import WANTING
+from ..findings.catalog import OPEN_STATES
 from .campaign import change_of, covered, duration, is_failing, looked, rate_of, what
 from .pages import render
 from .verdict import WORDS
@@ -41,8 +41,8 @@ def render_campaign_page(summary: Mapping[str, Any], *, served: bool = False) ->
         is_first="before" in summary and not before,
         systems=summary.get("systems", ()),
         news=news,
-        still_open=[each for each in others if each["state"] in WANTING],
-        expected=[each for each in others if each["state"] not in WANTING],
+        still_open=[each for each in others if each["state"] in OPEN_STATES],
+        expected=[each for each in others if each["state"] not in OPEN_STATES],
         bounds=[
             {**each, **{name: _measured(each[name]) for name in ("median", "baseline")}}
             for each in summary["bounds"]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..errors import UsageError
-from ..findings.catalog import WANTING, Sighting
+from ..findings.catalog import OPEN_STATES, Sighting
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
@@ -36,7 +36,7 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
     return {
         "id": finding.id,
         "state": state_of(finding),
-        "wanting": finding.state in WANTING,
+        "wanting": finding.state in OPEN_STATES,
         "sentence": violation["witness"].summary if violation else finding.sentence,
         "facts": [(name, text) for name, text in rows_of(finding) if name != "state"],
         "violation": violation,

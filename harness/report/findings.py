@@ -6,7 +6,7 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..findings.catalog import CLOSED, STATES, WANTING, Finding, Sighting
+from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.nights import Night, last_gone
 from ..store.recognise import run_of_replay, shrunk_runs
 from ..support.typed_json import to_json
@@ -112,7 +112,7 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
     states = Counter(each.state for each in found)
     told = ", ".join(f"{states[state]:,} {state}" for state in STATES if states[state])
     lines.append(f"{plural(len(found), 'finding')}{told and f': {told}'}.")
-    if found and found[0].state in WANTING:
+    if found and found[0].state in OPEN_STATES:
         lines.append(command_line("next", "findings", "show", found[0].id, "--store", store))
     if damaged:
         lines += ["", f"{plural(len(damaged), 'run')} can't be read:"]

@@ -170,7 +170,7 @@ def cases(
     @st.composite
     def case(draw: st.DrawFn) -> Case:
         size = str(draw(nodes)) if isinstance(nodes, st.SearchStrategy) else limits.nodes
-        space = _narrowed(whole, size, draw(_strategy(settings or {})))
+        space = _narrowed(whole, size, draw(_strategy({} if settings is None else settings)))
         with registry.lending(lent):
             spec = _thinned(draw, draw_case(space, draw(SEEDS)), given=space.settings)
         if operations is not None:

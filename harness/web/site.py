@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ..errors import UsageError
-from ..findings.catalog import WANTING, Finding, find, findings, runs_of
+from ..findings.catalog import OPEN_STATES, Finding, find, findings, runs_of
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
 from ..report.findings import rate_of, state_of
@@ -331,7 +331,7 @@ def finding_row(finding: Finding) -> dict[str, Any]:
         "id": finding.id,
         "link": f"/finding/{quote(finding.id)}",
         "state": state_of(finding),
-        "wanting": finding.state in WANTING,
+        "wanting": finding.state in OPEN_STATES,
         "rate": rate_of(finding),
         "sentence": finding.sentence,
         "command": finding.command,
