@@ -98,7 +98,7 @@ def read_files(
     max_memory_mb: float | None = None,
 ) -> History:
     """Read several files as one history, like the logs of a directory that has one for each client."""
-    gathered = _Gathered(f"{files[0]} and {len(files) - 1} more", names, files)
+    gathered = _Gathered(f"{files[0]} and {len(files) - 1} other file{'s' * (len(files) > 2)}", names, files)
     gathered.read_all(format, max_memory_mb)
     return gathered.history(keyed, data_types)
 

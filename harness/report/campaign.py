@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..findings.nights import FAILING
+from .code_changes import changes_file
 from .explore import extent_in_words
 from .junit import Case, Suite, render_suites
 from .progress import LiveLine
@@ -70,6 +72,11 @@ def render_campaign(
         sections.append([render_table(rows, list(rows[0]), width=width)])
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary['coverage'])}.", width, rest=GAP))
     commands = [f"report: {summary['folder']}/report.html"]
+    commands += [
+        f"changed since the campaign before: {changes_file(Path(summary['folder']), each['system'])}"
+        for each in summary.get("systems", ())
+        if each["changed"] and shown
+    ]
     if summary["findings"]:
         first = ["show", shown[0]["id"]] if shown else []
         commands.append(command_line("next", "findings", *first, "--store", summary["store"]))
