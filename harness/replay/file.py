@@ -34,7 +34,7 @@ from ..spec.find_code import FoundCode, locate_code
 from ..spec.find_code import with_references as with_references  # noqa: PLC0414  it was released here
 from ..spec.run_code import stored_code
 from ..spec.run_spec import RunSpec
-from ..store.recognise import run_of_replay
+from ..store.replay_runs import run_of_replay
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 from .scenario import ScenarioEvent
 

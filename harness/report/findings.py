@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.nights import Night, last_gone
-from ..store.recognise import run_of_replay, shrunk_runs
+from ..store.recognise import shrunk_runs
+from ..store.replay_runs import run_of_replay
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
 from .code_changes import changes_before, read_changes

@@ -100,7 +100,7 @@ def test_plans_past_a_limit_are_refused(refused, plan, said):
         ('hours = inf\n[[tests]]\nsystem = "kv"', "file:1:1: `hours` must be a finite number below"),
         ("runs = 1\n[[tests]]\nsystem = []", "file:3:1: `tests[0].system` must be a list of at least 1"),
         (f"runs = 1\n[[tests]]\nsystem = {MANY}\nworkload = {MANY}", "campaign is 10,000, not 10,201"),
-        ('runs = 1\n[[tests]]\nsystem = "raft"\nnodes = 5000', "file:4:1: The limit on nodes"),
+        ('runs = 1\n[[tests]]\nsystem = "raft"\nnodes = 5000', "file:4:1: raft: The limit on nodes"),
     ],
     ids=lambda each: each[:50],
 )

@@ -123,7 +123,7 @@ def test_one_clients_log_detects_nobody_by_what_others_wrote(check):
     lines += [line for value in range(10) for line in called("read", None, value)]
     code, reason = check(lines)
     assert code == 2
-    assert "check their logs together" in reason
+    assert "check all their logs with --together" in reason
     assert check(lines, "--order", "lines")[0] == 1
     lost = [*called("write", "mine", "mine"), *called("read", None, None)]
     assert check([*lines, *lost])[0] == 1, "its own write was lost, whatever others did"

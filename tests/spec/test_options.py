@@ -78,8 +78,8 @@ def test_a_number_out_of_bounds_is_refused_everywhere(tmp_path, name):
             parsed(["kv", f"{flag_of(name)}={value}"])
         with pytest.raises(UsageError, match=r"night.toml:5:.* must be"):
             plan_with(tmp_path, name, value)
-    for value in (-1, *[0] * bounds.positive, "1", math.inf):
-        with pytest.raises(UsageError, match=f"`{name}` must be"):
+    for value in (-1, *[0] * bounds.positive, "one", math.inf):
+        with pytest.raises(UsageError, match=f"`{name}` (must be|takes a duration)"):
             deploy("kv", **{name: value})
 
 

@@ -162,7 +162,7 @@ def test_a_duration_is_read_as_people_write_it(text, seconds):
 @pytest.mark.parametrize(
     ("system", "options", "said"),
     [
-        (f"{HERE}/lease.py:Store", {"skip_idle": "soon"}, "such as 90s"),
+        (f"{HERE}/lease.py:Store", {"skip_idle": "soon"}, "such as 90, 5m"),
         (f"{HERE}/lease.py:Store", {"skip_idle": "100d"}, "a shorter one"),
         (f"{HERE}/lease.py:Store", {"hosts": ["127.0.0.1"]}, "only on one machine"),
         ("raft", {"skip_idle": "1h"}, "--on sim"),
