@@ -28,7 +28,7 @@ help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
 	@echo "make test-all the slow ones too"
-	@echo "make test-push PART=3/16  what a push runs: the quick tests, those marked every_push, and that part of the slow ones"
+	@echo "make test-push PART=3/64  what a push runs: the quick tests, those marked every_push, and that part of the slow ones"
 	@echo "make lint     ruff, strict mypy, the layer contract"
 	@echo "make nightly  the long tests, as root: installs their servers, and runs the parts that are left. PART=3 runs one"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
@@ -78,7 +78,7 @@ test-all: $(VENV)/compiled
 	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-push: $(VENV)/installed
-	$(BIN)/pytest -m 'every_push or not nightly' --part=$(or $(PART),1/16) -n $(WORKERS) --dist worksteal $(TESTS)
+	$(BIN)/pytest -m 'every_push or not nightly' --part=$(or $(PART),1/64) -n $(WORKERS) --dist worksteal $(TESTS)
 
 nightly: $(VENV)/installed
 	.ci/install nightly

@@ -47,7 +47,9 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims["skip_idle"] = spec.skip_idle
     claims["strikes_messages"] = bool(spec.plan.trials)
     claims["aimed_series"] = [
-        fault.id for fault in spec.plan.faults if fault.when is not None and fault.when.effect != ANY_POINT
+        fault.id
+        for fault in spec.plan.faults
+        if fault.when is not None and fault.when.effect != ANY_POINT and not fault.when.is_of_chase
     ]
     if END in workload.awaited_notes:
         options = {**workload.options, **spec.workload_options}

@@ -86,7 +86,7 @@ def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
         original.code,
         original.verdict["reason"].replace(system, "mine"),
     )
-    assert copy.verdict["steps"] == original.verdict["steps"] > 0
+    assert copy.verdict["node_steps"] == original.verdict["node_steps"] > 0
 
 
 @pytest.mark.parametrize(

@@ -20,9 +20,10 @@ def answers():
     seen = set()
     for release in reversed(RELEASES):
         for command, then in recorded(release, "answers").items():
-            marks = [pytest.mark.every_push]
-            if command.startswith(NEW_RUNS) and command in seen:
-                marks = [pytest.mark.nightly] if command.startswith(SEARCHES) else []
+            # A push asks each question once. Its other releases are in the parts.
+            marks = [] if command in seen else [pytest.mark.every_push]
+            if command.startswith(SEARCHES) and command.startswith(NEW_RUNS) and command in seen:
+                marks = [pytest.mark.nightly]
             seen.add(command)
             yield pytest.param(release, command, then, id=f"{release} {command}", marks=marks)
 

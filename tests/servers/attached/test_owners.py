@@ -16,8 +16,8 @@ def case(system, user, program, mark):
     ("system", "user", "program"),
     [
         case("postgresql", "postgres", "psql", pytest.mark.every_push),
-        case("redis", None, "redis-server", pytest.mark.every_push),
-        case("etcd", None, "etcd", pytest.mark.every_push),
+        case("redis", None, "redis-server", pytest.mark.slow),
+        case("etcd", None, "etcd", pytest.mark.slow),
         case("mariadb", "mysql", "mariadbd", pytest.mark.nightly),
         case("valkey", None, "valkey-server", pytest.mark.nightly),
         case("mongodb", None, "mongod", pytest.mark.nightly),

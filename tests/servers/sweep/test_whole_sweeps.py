@@ -61,7 +61,6 @@ def not_ok(verdict):
     }
 
 
-@pytest.mark.every_push
 def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp_path):
     verdict = sweep(COUPONS, "--faults", "hold-request,lose-request,lose-reply", folder=tmp_path)
     assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
