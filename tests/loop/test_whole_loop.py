@@ -119,8 +119,8 @@ WRITERS = {
     "shrink": shrink,
     "issue": issue,
 }
-SAMPLE = {("campaign", "package", "moved"): [pytest.mark.every_push]} | dict.fromkeys(
-    [("explore", "file", "moved"), ("pytest", "package", "moved"), ("run", "file", "another folder")], ()
+SAMPLE = {("run", "file", "another folder"): [pytest.mark.every_push]} | dict.fromkeys(
+    [("explore", "file", "moved"), ("pytest", "package", "moved"), ("campaign", "package", "moved")], ()
 )
 
 

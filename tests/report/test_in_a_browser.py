@@ -158,7 +158,7 @@ def test_no_labels_collide_in_a_report(report):
 
 
 def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path):
-    replay = Path(__file__).parents[1] / "replays" / "raft-figure-8.json"
+    replay = Path(__file__).with_name("figure-8-with-all-steps.json")
     assert main(["replay", str(replay), "--svg", str(tmp_path / "messages.svg")]) == 1
     (tmp_path / "page.html").write_text((tmp_path / "messages.svg").read_text())
     page = visit((tmp_path / "page.html").as_uri())
