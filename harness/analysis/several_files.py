@@ -55,11 +55,11 @@ class OneRun:
     def doubting(self, verdict: Verdict) -> Verdict:
         """Return the verdict on one file, or an unknown one with the advice to check all together.
 
-        A violation that the other files don't explain stays.
+        A violation stays unless the files are proved valid together.
         """
         if verdict.valid is True or verdict.error or self._whole is None:
             return verdict
-        if verdict.valid is False and self._whole.valid is False:
+        if verdict.valid is False and self._whole.valid is not True:
             return verdict
         reason = (
             "The files seem to hold one run, since their clients differ and their times overlap. One"

@@ -37,7 +37,9 @@ DIGITS_ALIKE = bytes(ord("0") if chr(code).isdigit() and code < 128 else code fo
 LONG_NUMBER_DIGITS = b"0" * 19
 """A long number after translation by `DIGITS_ALIKE`. This search is six times as fast as the regex."""
 STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
-NEVER_ENDED = re.compile(rb'(?i)(?<!\\)("\w*(?:end|return|finish|complet|response)\w*"\s*:\s*)Infinity')
+NEVER_ENDED = re.compile(
+    rb'(?i)(?<!\\)("(?:end|return|finish|complete|response)e?d?(?:_?(?:time|at|ts|[num]s))?"\s*:\s*)Infinity'
+)
 """What Python writes for the end of an operation that never returned."""
 BRACKETS = re.compile(rb"[\[\]{}]")
 

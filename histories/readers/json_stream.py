@@ -15,13 +15,14 @@ from typing import TYPE_CHECKING
 
 from ..errors import NoHistoryError, StatedInitial
 from .json_array import Window, read_element, read_elements
+from .json_lines import STRING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .source import Entry, Source
 
-INITIAL = re.compile(r'(?i)"initial(?:[-_]?(?:value|state))?"\s*:\s*')
+INITIAL = re.compile(r'(?i)"initial(?:[-_]?(?:value|state))?"\s*:\s*(?=["\d-])')
 LIST_OF_OBJECTS = re.compile(r'"(?:[^"\\]|\\.)*"|\[\s*\{', re.DOTALL)
 
 
@@ -44,9 +45,9 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         found = next(
             (each for each in LIST_OF_OBJECTS.finditer(window.text, window.start) if each[0][0] == "["), None
         )
-        if found is not None or window.ended:
-            _note_initial(source, window.text[window.start : found.start() if found else None])
         if found is not None:
+            if known is None:
+                _note_initial(source, window.text[window.start : found.start()])
             window.advance(found.start())
             elements = read_elements(window, source)
             first = next(elements)
@@ -66,10 +67,15 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         source.notes.append(f"{skipped:,} objects in lists of another form were skipped")
 
 
-def _note_initial(source: Source, text: str) -> None:
-    """Note the initial value, if the text beside a list of operations states one."""
-    if stated := INITIAL.search(text):
-        with suppress(ValueError, RecursionError):
-            source.notes.append(
-                StatedInitial.of(json.dumps(json.JSONDecoder().raw_decode(text, stated.end())[0]))
-            )
+def _note_initial(source: Source, head: str) -> None:
+    """Note the initial value, if the outer object states a plain one before its operations.
+
+    A nested member may be any setting, and an object may be one value or a value for each key.
+    """
+    for stated in INITIAL.finditer(head):
+        before = STRING.sub(b"", head[: stated.start()].encode())
+        if before.count(b"{") + before.count(b"[") - before.count(b"}") - before.count(b"]") == 1:
+            with suppress(ValueError):
+                value = json.JSONDecoder().raw_decode(head, stated.end())[0]
+                source.notes.append(StatedInitial.of(json.dumps(value)))
+            return

@@ -145,3 +145,16 @@ def test_a_cas_that_was_answered_unequal_is_named_if_its_value_was_read(check):
     said = check(log.replace('"ok", "f": "cas"', '"ok", "applied": false, "f": "cas"'))[1]
     assert 'only a cas that was answered "unequal" (process 0, position 2) would write' in said
     assert "it would have written that value" in said
+
+
+@pytest.mark.parametrize(
+    ("beside", "read", "code"),
+    [({"backoff": {"initial": 7}}, 7, 2), ({"initial": {"x": 7}}, 7, 2), ({"initial_state": {}}, None, 0)],
+)
+def test_only_a_plain_value_of_the_outer_object_is_the_initial_one(check, beside, read, code):
+    rows = whole({"op": "read", "output": read}, {"op": "write", "value": 1}, {"op": "read", "output": 1})
+    assert check(json.dumps({**beside, "operations": list(map(json.loads, rows.splitlines()))}))[0] == code
+
+
+def test_infinity_in_a_field_that_only_resembles_an_end_is_refused(check):
+    assert check(whole({"op": "write", "value": 1, "pending": float("inf")}))[0] == 64
