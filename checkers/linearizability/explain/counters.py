@@ -51,7 +51,7 @@ class Counters(DataType):
 
 def _explain_bounds(names: Names, refutation: Refutation, origin: str) -> Explained:
     proof: OutOfBounds = refutation.argument
-    later, *earlier = map(names.name, refutation.core)
+    later, *earlier = map(names.name, refutation.core[: 1 if proof.earlier is None else 2])
     since = f"since {earlier[0]}" if earlier else "since the beginning"
     changed = f"risen by {proof.change}" if proof.change > 0 else f"fallen by {-proof.change}"
     changed = changed if proof.change else "not changed"

@@ -15,7 +15,7 @@ from ..calls import FOREVER
 from ..outcome import Refutation
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ...budget import Watch
     from ...models import Call
@@ -53,22 +53,27 @@ def refute(calls: Calls, kinds: Kinds, watch: Watch) -> Refutation | None:
     _, earlier, later, sign = min(found)
     has_read = earlier != BEGINNING
     change = described[later].result - (described[earlier].result if has_read else initial)
-    bound = sign * _least_change(calls, described, earlier, later, sign)
+    counted = list(_counted_additions(calls, described, earlier, later, sign))
+    bound = sum(described[call].value for call in counted)
     proof = OutOfBounds(
         calls.invokes[earlier] if has_read else None, calls.invokes[later], sign > 0, change, bound
     )
-    return Refutation(RULE, [later, *[earlier] * has_read], is_earliest=True, argument=proof)
+    return Refutation(RULE, [later, *[earlier] * has_read, *counted], is_earliest=True, argument=proof)
 
 
-def _least_change(calls: Calls, described: Sequence[Call], earlier: int, later: int, sign: int) -> int:
+def _counted_additions(
+    calls: Calls, described: Sequence[Call], earlier: int, later: int, sign: int
+) -> Iterator[int]:
+    """Yield the gains that must lie between two reads, and the losses that may. Their sum is the bound."""
     began, ended = (-1, -1) if earlier == BEGINNING else (calls.invokes[earlier], calls.returns[earlier])
-    least = 0
-    for call, invoked, returned in zip(described, calls.invokes, calls.returns, strict=True):
+    for number, (call, invoked, returned) in enumerate(
+        zip(described, calls.invokes, calls.returns, strict=True)
+    ):
         amount = 0 if call.f == "read" else sign * call.value
         must = ended < invoked and returned < calls.invokes[later]
         may = began < returned and invoked < calls.returns[later]
-        least += amount if (must if amount > 0 else may) else 0
-    return least
+        if (amount > 0 and must) or (amount < 0 and may):
+            yield number
 
 
 class _LowerBounds:
