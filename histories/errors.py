@@ -39,6 +39,10 @@ class TornHistoryError(HistoryError):
     """The file ends inside its last entry, as it does when its writer was killed or is still writing."""
 
 
+TIED = "several clients complete one operation and invoke the next at the same time stamp"
+"""A reader's remark on a history whose time stamps leave some of its order open (`time_order.py`)."""
+
+
 class Doubt(str):
     """A reader's remark about something that could hide a violation. Its history can't be called valid."""
 

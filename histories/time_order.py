@@ -20,7 +20,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from .errors import HistoryError
+from .errors import TIED, HistoryError
 from .history import INFO, LAST, NEVER, NO_TIME, History, Lines
 
 if TYPE_CHECKING:
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
 
 _NEMESIS = -1
-TIED = "several clients complete one operation and invoke the next at the same time stamp"
-"""The remark on a history with ties."""
 
 
 class _Event(NamedTuple):

@@ -1,7 +1,7 @@
 """What a file says about an operation beyond its value and result.
 
 Readers drop nothing. A field that they have no use for stays with its operation, in `History.unread`. The
-verdict names it, and asks about it if it may mean something (`analysis/other_readings.py`).
+verdict names it, and asks about it if it may mean something (`analysis/interpretations/fields.py`).
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
     options.py        what the caller can state, and how that is stored
     loading.py        a path or entries -> History
     deciding.py       choose the model, and run its checker once
-    interpretations/  what else a file may mean, and the rules for withdrawing a verdict
-    other_readings.py what else the fields of a log may mean, and the question that settles it
+    interpretations/  what else a file may mean, and the engine that withdraws a verdict
     observations.py   whether a valid history tested anything
     pipeline.py       all of these in order: `check`
     batch.py          many files, on all cores

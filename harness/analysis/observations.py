@@ -9,7 +9,6 @@ try out a format, and Jepsen's counter test, whose own checker passes it.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from itertools import compress
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +17,7 @@ from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.history import FAIL, INFO, OK
 
+from .interpretations.engine import withdrawn
 from .interpretations.order import is_from_jepsen
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
     else:
         return valid, [*filter(None, [never, _reads_of_the_past(history) if model.name == "etcd" else ""])]
     reason = f"{untested}, so the history proves nothing, although it shows no violation. {never}".rstrip()
-    return replace(valid, valid="unknown", reason=reason, certificate=None), []
+    return withdrawn(valid, reason), []
 
 
 def unjudged_results(history: History, model: Model) -> list[str]:

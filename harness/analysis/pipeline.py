@@ -11,16 +11,16 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.models.guess import poor_fit
 from splitbrain.checkers.models.variants import history_for, to_decide
 from splitbrain.checkers.models.workloads import WorkloadModel
-from splitbrain.histories.errors import MemoryLimitError, StatedInitial
+from splitbrain.histories.errors import TIED, MemoryLimitError, StatedInitial
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
 from ..verdict import Verdict, conclude, failed
 from .deciding import Case, answering_for, choose_model, decide
-from .interpretations.order import needs_time_order
+from .interpretations import hidden_violations
+from .interpretations.engine import reconsider
 from .loading import HistorySource, load, path_of, with_remembered
 from .observations import require_observations, unjudged_results
 from .options import READING, CheckKeywords, CheckOptions, parse_json
@@ -158,12 +158,12 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .store_claims import check_claims  # noqa: PLC0415  only for files that say what was tested
 
         results = check_claims(case, decided)
-    if results[0].valid is True and (history.notes or history.errors) and not of_run:
-        from .confirming import confirm  # noqa: PLC0415  only for such files
+    if results[0].valid is True and options.order in (None, "time") and TIED in history.notes and not of_run:
+        from .interpretations.ties import keep_client_order  # noqa: PLC0415  only for such files
 
-        results[0], history = confirm(results[0], case)
+        results[0], history = keep_client_order(results[0], case)
     if (history.unread or history.log) and not of_run:
-        from .other_readings import try_other_readings  # noqa: PLC0415  only for such files
+        from .interpretations.fields import try_other_readings  # noqa: PLC0415  only for such files
 
         results[0], said = try_other_readings(results[0], case, stated, case_of)
         remarks += said
@@ -195,42 +195,23 @@ def case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
     return _with_defaults(Case(history_for(model, history), model, options, budget))[0]
 
 
-def _is_too_narrow_to_guess(case: Case) -> bool:
-    """Return whether nobody named the model, and programs that promise more may log the same shapes."""
-    model, tested = case.model, case.history.tested
-    is_named = case.options.states_model or (tested is not None and tested.model == model.name)
-    return isinstance(model, WorkloadModel) and model.is_ambiguous and not is_named
-
-
 def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
-    history, model, options = case.history, case.model, case.options
+    history, model = case.history, case.model
     result, said = decide(case), list[str]()
-    is_guessed = not options.states_model and not (history.tested and history.tested.model)
-    if result.valid is False and is_guessed and not of_run and (misfit := poor_fit(history, model)):
-        reason = f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
-        result = replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
-    if result.valid is True and _is_too_narrow_to_guess(case):
-        reason = (
-            f"The history passes Jepsen's test {model.name}, but that model was guessed and checks little:"
-            f" {result.reason} If that is all that was promised, use --model {model.name}. Otherwise name"
-            " another, or your own."
-        )
-        result = replace(result, valid="unknown", reason=reason, certificate=None)
-    if result.valid is False and not of_run:
-        from .interpretations.second_look import look_again  # noqa: PLC0415  only for invalid histories
-
-        result, said = look_again(result, case)
-    if result.valid is True and options.order is None and needs_time_order(history):
-        from .interpretations.second_look import confirm_by_time  # noqa: PLC0415  only for such files
-
-        result = confirm_by_time(result, case)
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
         result, said = require_observations(result, history, model)
     if result.valid is True:
+        source = hidden_violations.in_any_history if of_run else hidden_violations.in_a_file
+        result, _ = reconsider(result, case, source)
+    elif result.valid is False and not of_run:
+        from .interpretations import false_violations  # noqa: PLC0415  only for invalid histories
+
+        result, said = reconsider(result, case, false_violations.in_a_file)
+    if result.valid is True:
         said += unjudged_results(history, to_decide(model))
     remarks += said
-    return _completed(result, options)
+    return _completed(result, case.options)
 
 
 def _with_defaults(case: Case) -> tuple[Case, list[str]]:

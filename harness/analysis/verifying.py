@@ -112,8 +112,8 @@ def _against_time(
     """
     if not needs_time_order(history):
         return found
-    from .deciding import Case, choose_model  # noqa: PLC0415  only for such files
-    from .interpretations.second_look import by_time_stamps  # noqa: PLC0415  as above
+    from .deciding import Case, choose_model, decide  # noqa: PLC0415  only for such files
+    from .interpretations.hidden_violations import by_time_stamps  # noqa: PLC0415  as above
 
     initial = [Initial(None, proof["initial"])] if "initial" in proof else []
     initial += [Initial(*pair) for pair in proof.get("initials", ())]
@@ -122,8 +122,12 @@ def _against_time(
     }
     keyed = of_certificate({"keyed": proof.get("keyed")})
     options = replace(keyed, model=proof["model"], initial_values=tuple(initial), **assumed)
-    timed = by_time_stamps(Case(history, choose_model(history, options, budget)[1], options, budget))
-    if timed is None or timed.valid is True:
+    case = Case(history, choose_model(history, options, budget)[1], options, budget)
+    try:
+        timed = decide(by_time_stamps(case))
+    except HistoryError:  # the time stamps contradict themselves
+        return found
+    if timed.valid is True:
         return found
     reason = "The certificate follows the lines, but the time stamps give another order. By time stamps:"
     return Verification(holds=timed.valid, reason=f"{reason} {timed.reason}")

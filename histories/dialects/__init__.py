@@ -17,5 +17,5 @@ follows the reading and guesses nothing.
     log.py             all of these in order: `Log`
     further_fields.py  whether a file in the native format needs any of this
 
-`analysis/other_readings.py` tries the other readings, and asks the user if one changes the verdict.
+`analysis/interpretations/fields.py` makes the other readings. The user is asked if one changes the verdict.
 """

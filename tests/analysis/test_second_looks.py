@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 import splitbrain
-from splitbrain.analysis.interpretations import second_look
+from splitbrain.analysis.interpretations import engine
 
 
 def in_turn(*operations):
@@ -35,8 +35,8 @@ BEGAN_WITH_0 = in_turn(read(0, 0), write(1, 1), read(0, 1))
 
 def test_a_look_that_is_not_decided_withdraws_nothing(monkeypatch):
     assert splitbrain.check(BEGAN_WITH_0).valid == "unknown"
-    decide = second_look.decide
-    monkeypatch.setattr(second_look, "decide", lambda case: replace(decide(case), valid="unknown"))
+    decide = engine.decide
+    monkeypatch.setattr(engine, "decide", lambda case: replace(decide(case), valid="unknown"))
     verdict = splitbrain.check(BEGAN_WITH_0)
     assert verdict.valid is False
     assert verdict.certificate is not None
@@ -177,7 +177,7 @@ def test_a_counter_of_jepsen_that_was_never_read_keeps_its_verdict_and_says_so()
 
 def test_a_cas_of_a_value_that_nobody_wrote_is_no_cycle():
     verdict = splitbrain.check(in_turn(write(0, 5), read(0, 5), (1, "cas", [9, 9], [9, 9])))
-    assert "found 9, which no other operation writes" in verdict.reason
+    assert "found 9, which no other operation had written" in verdict.reason
 
 
 @pytest.mark.parametrize(("first_read", "expected"), [(None, "unknown"), ("a", False)])

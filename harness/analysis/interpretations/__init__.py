@@ -1,5 +1,9 @@
-"""Alternative interpretations of a history file, which can turn a violation into an unknown verdict.
+"""What else a history file may mean. Another meaning can turn a verdict into an unknown one.
 
-`table.py` lists the interpretations, and `second_look.py` holds the rules under which one may withdraw a
-verdict. The other modules find the evidence.
+    engine.py             `Alternative`, and the one loop that tries alternatives and withdraws a verdict
+    false_violations.py   the alternatives to an invalid verdict; `table.py` lists most of them
+    hidden_violations.py  the alternatives to a valid verdict
+    fields.py             the alternatives to both that come from the open fields of a log
+
+The other modules find evidence in the data, and decide nothing.
 """

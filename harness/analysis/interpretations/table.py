@@ -3,7 +3,7 @@
 A history proves a violation only under assumptions that its file does not state: the initial state, that the
 lines are in the order of events, that "83" is not 83. Each row of `TABLE` questions one of them. Its function
 looks for positive evidence in the file, and returns a `Proposal` if there is some. No row decides anything:
-`second_look.py` checks the proposals.
+`false_violations.py` combines the proposals into alternatives for the engine.
 """
 
 from __future__ import annotations

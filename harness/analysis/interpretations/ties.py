@@ -20,6 +20,7 @@ from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.histories.time_order import Handoff, by_time, ties
 
 from ..deciding import Case, decide
+from .engine import withdrawn
 from .tie_guess import guess_ranks
 
 if TYPE_CHECKING:
@@ -82,7 +83,7 @@ def keep_client_order(valid: CheckResult, case: Case) -> tuple[CheckResult, Hist
             result, broken = under(guess := guess | possible)
         if result.valid is True:
             return valid, history
-    return replace(valid, valid="unknown", reason=UNDECIDED, certificate=None), history
+    return withdrawn(valid, UNDECIDED), history
 
 
 def _in_witness(invalid: CheckResult, history: History) -> list[int]:

@@ -1,24 +1,25 @@
-"""Withholds a verdict that another reading of the log would reverse, and asks which reading is meant.
+"""The alternatives that come from the open fields of a log, and the question that settles them.
 
-The reader lists the other readings that fit the data (`histories/dialects/questions.py`). Each is tried by
-reading the log again with the very options that the verdict would advise. If one gives the opposite verdict,
-the verdict is unknown, and names every open field at once.
+The reader lists the other readings that fit the data (`histories/dialects/questions.py`). Each is made by
+reading the log again with the very options that the verdict would advise. An unknown verdict names every open
+field at once.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.checkers.values import listed, show_name
 from splitbrain.histories import HistoryError
-from splitbrain.histories.dialects.reading import Alternative, Choice
+from splitbrain.histories.dialects.reading import Alternative as Answer
+from splitbrain.histories.dialects.reading import Choice
 from splitbrain.histories.history import OK
 
-from ..errors import UsageError
-from .deciding import Case, decide
-from .loading import interpreted
+from ...errors import UsageError
+from ..loading import interpreted
+from .engine import Alternative, reconsider
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -29,7 +30,8 @@ if TYPE_CHECKING:
     from splitbrain.histories.dialects.log import Log
     from splitbrain.histories.dialects.reading import Question
 
-    from .options import CheckOptions
+    from ..deciding import Case
+    from ..options import CheckOptions
 
 Prepare: TypeAlias = "Callable[[History, CheckOptions, Budget], Case]"
 MAX_NAMED = 12
@@ -47,27 +49,34 @@ def try_other_readings(
         return result, remarks
     if result.valid == "unknown":
         return replace(result, reason=f"{result.reason} {_open_fields(log.questions)}"), remarks
-    from .interpretations.second_look import share_of  # noqa: PLC0415  only for such files
-
-    rereader = _Rereader(log, result, stated, prepare, share_of(case.budget, result))
-    try:
-        reversing = next(
-            (each for each in _combinations(log.questions, result) if rereader.reverses(each)), None
-        )
-    except BudgetExceeded:
-        if result.valid is False:
-            return result, [*remarks, "The time or memory ran out before all other readings were tried."]
-        reason = "The history shows no violation, but not all other readings were tried."
-        reason += f" {_open_fields(log.questions)}"
-        return replace(result, valid="unknown", reason=reason, certificate=None), remarks
-    if reversing is None:
-        return result, remarks + rereader.remarks
-    reason = _question(result, reversing, log.questions, rereader.further)
-    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None), remarks
+    result, said = reconsider(result, case, partial(_other_readings, log, stated, prepare))
+    return result, remarks + said
 
 
-def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterator[Sequence[Alternative]]:
-    """Yield each alternative alone. A violation may have several causes, so then combine them too."""
+def _other_readings(
+    log: Log, stated: CheckOptions, prepare: Prepare, first: CheckResult, case: Case
+) -> Iterator[Alternative]:
+    from .false_violations import of_the_table  # noqa: PLC0415  only for logs with open fields
+
+    for answers in _combinations(log.questions, first):
+        choice = Choice.of_all(each.choice for each in answers)
+        try:
+            other = log.choosing(choice)
+            reread = prepare(interpreted(other.history(), stated), stated, case.budget)
+        except (HistoryError, UsageError):  # read this way, the log is no history of any model
+            continue
+        if OK in reread.history.status:
+            words = listed([each.words for each in answers])
+            yield Alternative(
+                _question(first, answers, log.questions, other.questions),
+                [reread],
+                f"{words} ({choice.flags})" if choice.fields and first.valid is False else "",
+                combines_with=of_the_table,
+            )
+
+
+def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterator[Sequence[Answer]]:
+    """Yield each answer alone. A violation may have several causes, so then combine them too."""
     for question in questions:
         for alternative in question.alternatives:
             if result.valid is False or not alternative.only_excuses:
@@ -85,64 +94,16 @@ def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterato
         yield from (_one_for_each_function(each) for each in questions if len(each.alternatives) > 1)
 
 
-def _one_for_each_function(question: Question) -> list[Alternative]:
-    chosen: dict[object, Alternative] = {}
+def _one_for_each_function(question: Question) -> list[Answer]:
+    chosen: dict[object, Answer] = {}
     for each in question.alternatives:
         chosen.setdefault((each.choice.fields, *(spelling for spelling, _ in each.choice.words)), each)
     return list(chosen.values())
 
 
-class _Rereader:
-    """Decides a log under other readings."""
-
-    def __init__(
-        self, log: Log, first: CheckResult, stated: CheckOptions, prepare: Prepare, budget: Budget
-    ) -> None:
-        self._log, self._first, self._stated, self._prepare, self._budget = (
-            log,
-            first,
-            stated,
-            prepare,
-            budget,
-        )
-        self.further: Sequence[Question] = ()
-        """The questions that the reading which was tried last leaves open."""
-        self.remarks: list[str] = []
-
-    def reverses(self, alternatives: Sequence[Alternative]) -> bool:
-        """Return whether the verdict doesn't hold under some alternatives.
-
-        Raises:
-            BudgetExceeded: the share of time is spent.
-        """
-        self._budget.check()
-        choice = Choice.of_all(each.choice for each in alternatives)
-        try:
-            log = self._log.choosing(choice)
-            history = interpreted(log.history(), self._stated)
-            case = self._prepare(history, self._stated, self._budget)
-            other = decide(case)
-        except (HistoryError, UsageError):  # read this way, the log is no history of any model
-            return False
-        self.further = log.questions
-        if self._first.valid is True:
-            return other.valid is not True and OK in history.status
-        if other.valid is not False:
-            return other.valid is True
-        from .interpretations.second_look import look_again  # noqa: PLC0415  only for invalid histories
-
-        if choice.fields and other.violations and other.reason != self._first.reason:
-            # The first violation may be an artifact of the reading; this one is real.
-            words = listed([each.words for each in alternatives])
-            self.remarks = [
-                f"The history is invalid even if {words} ({choice.flags}): {other.violations[0].summary}"
-            ]
-        return look_again(other, case)[0].valid == "unknown"
-
-
 def _question(
     result: CheckResult,
-    reversing: Sequence[Alternative],
+    reversing: Sequence[Answer],
     questions: Sequence[Question],
     further: Sequence[Question],
 ) -> str:
@@ -162,7 +123,7 @@ def _question(
     return f"The history has a violation, unless {words}. {answers}{more} As it was read: {result.reason}"
 
 
-def _further_answers(reversing: Sequence[Alternative], questions: Sequence[Question]) -> Iterator[str]:
+def _further_answers(reversing: Sequence[Answer], questions: Sequence[Question]) -> Iterator[str]:
     """Yield a sentence for each other answer to the questions asked, so that the true one is offered."""
     for question in (each for each in questions if not set(each.alternatives).isdisjoint(reversing)):
         assumed = [each.assumed for each in questions if each is not question]

@@ -1,0 +1,143 @@
+"""Tries what else a file may mean, and withdraws a verdict that depends on it.
+
+1. An alternative needs evidence in the data, and never questions what the caller has stated.
+2. INVALID is withdrawn if the history is proved valid under an alternative.
+3. VALID is withdrawn unless the history is proved valid under each alternative.
+4. The alternatives of one source get a bounded share of the time.
+5. A withdrawn verdict is UNKNOWN and names the option that settles it. It never becomes the opposite.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from splitbrain.checkers.budget import Budget, BudgetExceeded
+from splitbrain.checkers.result import CheckResult
+from splitbrain.histories.history import OK
+
+from ...errors import UsageError
+from ..deciding import Case, decide
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+BASE_SECONDS, FIRST_CHECK_FACTOR, SECONDS_PER_OPERATION = 5.0, 2.0, 1e-4
+"""A source gets 5 s, plus twice the time of the first check, plus 0.1 ms per operation.
+
+This is CPU time, so that a busy machine reaches the same verdict. `--timeout` ends it too.
+"""
+BASE_CONFIGURATIONS, CONFIGURATIONS_PER_OPERATION = 2_000_000, 100
+"""Search configurations per alternative, so that a hard one leaves time for the others."""
+RAN_OUT = "time or memory ran out before all other interpretations were tried."
+
+Source: TypeAlias = "Callable[[CheckResult, Case], Iterable[Alternative]]"
+"""Yields the alternatives to a verdict on a case, the likeliest first."""
+
+
+class Alternative(NamedTuple):
+    """Another meaning of a file, for which its data give evidence."""
+
+    reason: str
+    """What the user is told if the verdict depends on this alternative."""
+    cases: Sequence[Case] = ()
+    """The file under this meaning, which is valid if all cases are. Without any, the evidence suffices."""
+    assumption: str = ""
+    """Completes "The history is invalid even if", for a remark on a violation that survives."""
+    is_likelier: bool = False
+    """Whether a violation that survives should lead the explanation, in place of the first violation."""
+    quotes_result: bool = False
+    """Whether the reason goes on with the result under this meaning."""
+    only_remarks: bool = False
+    """Whether the verdict stands in any case, so that the reason is a remark."""
+    combines_with: Source | None = None
+    """The alternatives to a violation that survives this one."""
+
+
+def reconsider(first: CheckResult, case: Case, source: Source) -> tuple[CheckResult, list[str]]:
+    """Return the verdict on a case once the alternatives of a source have been tried, and remarks."""
+    case = case._replace(budget=_share_of(case.budget, first))
+    survivors, remarks = _Survivors(first), list[str]()
+    try:
+        for alternative in source(first, case):
+            other = _under(alternative) if alternative.cases else None
+            if alternative.cases and (other is None or not _reverses(first, other, alternative)):
+                survivors.note(alternative, other)
+            elif alternative.only_remarks:
+                remarks.append(alternative.reason)
+            else:
+                quoted = f" {other.reason}" if other is not None and alternative.quotes_result else ""
+                return withdrawn(first, alternative.reason + quoted), []
+            if first.valid is False:  # a pass goes on to the next alternative, which then names its option
+                case.budget.check()
+    except BudgetExceeded:
+        if first.valid is True:
+            return withdrawn(first, f"The history shows no violation, but the {RAN_OUT}"), []
+        remarks.append(f"The {RAN_OUT}")
+    return survivors.result, [*filter(None, [survivors.remark]), *remarks]
+
+
+def withdrawn(result: CheckResult, reason: str) -> CheckResult:
+    """Return an unknown result in place of a decided one, without its proof."""
+    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
+
+
+def _reverses(first: CheckResult, other: CheckResult, alternative: Alternative) -> bool:
+    if first.valid is True:
+        return other.valid is not True
+    if other.valid is False and alternative.combines_with is not None:
+        return reconsider(other, alternative.cases[0], alternative.combines_with)[0].valid == "unknown"
+    return other.valid is True
+
+
+def _under(alternative: Alternative) -> CheckResult | None:
+    """Return the first result of the alternative's cases that is not valid, or else a valid one.
+
+    None means that the file, read this way, does not fit the model or the level.
+    """
+    result = CheckResult("", True, "", "Nothing is left that could contradict anything.")
+    for case in (each for each in alternative.cases if OK in each.history.status):
+        budget = case.budget.part(BASE_CONFIGURATIONS + CONFIGURATIONS_PER_OPERATION * len(case.history))
+        budget.witnesses = int(bool(alternative.assumption) or alternative.quotes_result)
+        try:
+            result = decide(case._replace(budget=budget))
+        except UsageError:
+            return None
+        if result.valid is not True:
+            break
+    return result
+
+
+def _share_of(budget: Budget, first: CheckResult) -> Budget:
+    def clock() -> float:
+        return math.inf if budget.ended else time.process_time()
+
+    seconds = BASE_SECONDS + FIRST_CHECK_FACTOR * first.seconds + SECONDS_PER_OPERATION * first.operations
+    return Budget(seconds, budget.max_memory_mb, clock)
+
+
+class _Survivors:
+    """Says what is left of a violation under the alternatives that did not explain it away."""
+
+    def __init__(self, first: CheckResult) -> None:
+        self._first = self.result = first
+        self.remark = ""
+        self._is_settled = False
+
+    def note(self, alternative: Alternative, other: CheckResult | None) -> None:
+        assumption = alternative.assumption
+        if other is None or not assumption:
+            return
+        if other.valid == "unknown":
+            self._is_settled = True
+            self.remark = f"It was not decided whether the history is valid if {assumption}."
+        elif other.violations and alternative.is_likelier:
+            # The certificate stays, since it proves the question as it was asked.
+            self.result = replace(self._first, reason=other.reason, violations=other.violations)
+            self._is_settled = True
+            self.remark = f"This assumes that {assumption}. If not: {self._first.reason}"
+        elif other.violations and other.reason != self._first.reason and not self._is_settled:
+            # The first violation may be an artifact of the interpretation; this one is real.
+            self.remark = f"The history is invalid even if {assumption}: {other.violations[0].summary}"

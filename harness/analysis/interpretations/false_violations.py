@@ -1,0 +1,135 @@
+"""The alternatives to an invalid verdict: the rows of `table.py`, combined with another initial state."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from dataclasses import replace
+from itertools import combinations
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.isolation.levels import OF_REGISTERS, REGISTERS
+from splitbrain.checkers.models.guess import poor_fit
+from splitbrain.checkers.models.variants import history_for
+from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import HistoryError
+
+from .engine import Alternative
+from .order import is_from_jepsen
+from .table import TABLE, Proposal, other_initial_state
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..deciding import Case
+
+UNWRITTEN_VALUE_ANOMALIES = frozenset({"garbage-read", "duplicate-elements"})
+"""Transaction anomalies that involve a value that was never written."""
+
+KNOSSOS = (
+    "Knossos passes this history, because it ignores reads of nil. The option --nil-reads any does the same."
+)
+TOTAL_QUEUE = (
+    "The history passes Jepsen's test of a job queue, which allows any order and redelivery. If that is all"
+    " that was promised, use --model total-queue."
+)
+
+
+def in_a_file(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+    """Yield the alternatives for a history that another tool has written."""
+    history, model = case.history, case.model
+    is_guessed = not case.options.states_model and not (history.tested and history.tested.model)
+    if is_guessed and (misfit := poor_fit(history, model)):
+        yield Alternative(
+            f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
+        )
+    yield from of_the_table(invalid, case)
+    if is_from_jepsen(history):
+        yield from _of_jepsens_checkers(invalid, case)
+
+
+def of_the_table(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+    """Yield each set of the table's changes, the small ones first, then its proposals that stand alone."""
+    proposals = list(_proposals(invalid, case))
+    changes = [each for each in proposals if each.change is not None]
+    for count in range(len(changes) + 1):
+        for chosen in combinations(changes, count):
+            yield from _changed(invalid, case, chosen)
+    for proposal in (each for each in proposals if each.cases):
+        reason = f"{proposal.words}: {invalid.reason}"
+        yield Alternative(reason, proposal.cases)
+        if proposal.shows_initial is None or not _may_be_of_values(invalid):
+            continue
+        if found := other_initial_state(case._replace(history=proposal.shows_initial)):
+            yield Alternative(reason, [each._replace(initial=found[0]) for each in proposal.cases])
+
+
+def _proposals(invalid: CheckResult, case: Case) -> Iterator[Proposal]:
+    of_values, of_jepsen = _may_be_of_values(invalid), is_from_jepsen(case.history)
+    for row in TABLE:
+        if row.option and getattr(case.options, row.option) is not None:
+            continue
+        if (row.of_values and not of_values) or (of_jepsen and not row.of_jepsen):
+            continue
+        case.budget.check()
+        if (proposal := row.propose(case)) is not None:
+            yield proposal
+
+
+def _changed(invalid: CheckResult, case: Case, chosen: Sequence[Proposal]) -> Iterator[Alternative]:
+    """Yield some changes together: with the stated initial state, then with the one that reads show."""
+    try:
+        for proposal in chosen:
+            assert proposal.change is not None
+            case = case._replace(history=proposal.change(case.history))
+    except HistoryError:  # the time stamps contradict themselves
+        return
+    if chosen:
+        yield _named(invalid, case, chosen)
+    evidence = invalid.violations[0].evidence if invalid.violations else {}
+    # After a change, the history may be invalid at another key.
+    suspect = None if chosen else evidence.get("key")
+    if _may_be_of_values(invalid) and (found := other_initial_state(case, suspect)):
+        blames_lone_read = len(evidence.get("operations", ())) == 1 and evidence.get("start") is None
+        alternative = _named(invalid, case._replace(initial=found[0]), [*chosen, found[1]])
+        yield alternative._replace(is_likelier=blames_lone_read and not chosen)
+
+
+def _named(invalid: CheckResult, case: Case, chosen: Sequence[Proposal]) -> Alternative:
+    words, flags = listed([each.words for each in chosen]), " ".join(each.flags for each in chosen)
+    reason = f"The history is valid if {words}: use {flags}. Otherwise: {invalid.reason}"
+    return Alternative(reason, [case], f"{words} ({flags})")
+
+
+def _may_be_of_values(invalid: CheckResult) -> bool:
+    """Return whether a read of a value that was never written may be the cause.
+
+    Known anomalies spare us parsing a million transactions in search of such values.
+    """
+    anomalies = {each.evidence.get("anomaly") for each in invalid.violations}
+    return not anomalies or None in anomalies or not anomalies.isdisjoint(UNWRITTEN_VALUE_ANOMALIES)
+
+
+def _of_jepsens_checkers(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+    """Yield remarks for users who know the history as one that passes, by a more lenient checker."""
+    options, lenient = case.options, replace(case.options, nil_reads="any")
+    is_for_knossos = case.model.name in REGISTERS and options.consistency not in OF_REGISTERS
+    if is_for_knossos and options != lenient and _may_rest_on_nil(invalid, case):
+        yield Alternative(KNOSSOS, [case._replace(options=lenient)], only_remarks=True)
+    if not options.states_model and case.model.name in ("fifo-queue", "queue"):
+        from ...plugins import registry  # noqa: PLC0415  only for such files
+
+        other = registry.find("models", "total-queue").make()
+        as_jobs = case._replace(model=other, history=history_for(other, case.history))
+        yield Alternative(TOTAL_QUEUE, [as_jobs], only_remarks=True)
+
+
+def _may_rest_on_nil(invalid: CheckResult, case: Case) -> bool:
+    """Return whether the witness may depend on a read of nil."""
+    proof, history = invalid.certificate, case.history
+    if proof is None or "operations" not in proof or "past" not in proof:
+        return True
+    positions = {proof["past"], *(each["position"] for each in proof["operations"])} - {None}
+    operations = (history[bisect_left(history.invoke, position)] for position in positions)
+    return any(each.f in case.model.observers and each.result is None for each in operations)
