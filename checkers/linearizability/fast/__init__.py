@@ -8,6 +8,8 @@ A data type's module opens with its theory and proofs. Where it has compiled loo
     stacks.py             stack_segments.py
     priority_queues.py    priority_gaps.py
     unordered_queues.py
+    banks.py              shortfalls.py; likely_transfers.py and transfer_sets.py, which guide read_by_read.py
+    counters.py           counter_bounds.py; unequal_counters.py, which guides read_by_read.py too
 
 The other modules are named after their data types, and can be read in any order.
 """

@@ -8,8 +8,8 @@ transfers, instead of 2^k. A set must also hold every transfer that had returned
 
 Balances are packed into one integer, with a digit for each account, so that a sum is a single addition.
 
-Dozens of timeouts are too many for that. The optimistic search then goes first, on the packed balances. Where
-it is stuck, `shortfalls.py` may refute the history.
+Dozens of clients or timeouts are too many for that. So a search that tries only the likely sets goes first
+(`read_by_read.py`). Where it is stuck, `shortfalls.py` may refute the history.
 
 A refutation holds for a bank without overdrafts too. An order holds for it only if it can be replayed.
 """
@@ -18,6 +18,8 @@ from __future__ import annotations
 
 from bisect import insort
 from collections import defaultdict
+from contextlib import suppress
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...models.amounts import by_account
@@ -26,22 +28,26 @@ from ...models.base import ILLEGAL
 from ...values import ANYTHING
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
-from ..search.optimistic import SUSPICION_STEPS, OptimisticSearch, first_patience, is_worth_trying, problem_of
-from ..search.transitions import IMPOSSIBLE
+from ..search.optimistic import is_worth_trying
 from . import shortfalls
+from .likely_transfers import LikelyTransfers
+from .read_by_read import ReadByRead, patience_for
+from .transfer_sets import Transfer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
-    from ...budget import Budget, Watch
+    from ...budget import Watch
     from ...models import Model
 
 MIN_CRASHED_TRANSFERS = 6
 MIN_CALLS = 500
 MIN_OPEN_CALLS = 16
 """With fewer of all three, the general search is as fast, and explains more."""
-OPTIMISTIC_MIN_CRASHED_TRANSFERS = 16
-"""From here on, the sums for one read take longer than the optimistic search does."""
+SHORTFALL_MIN_CRASHED_TRANSFERS = 16
+"""From here on, the sums for one read are too many to list."""
+SUSPICION_TURNS = 2_000
+"""Few dead ends of a valid history last this long, so a cheap attempt to refute it is worth a pause."""
 MAX_OPTIONAL_TRANSFERS = 36
 MAX_UNHALVED_TRANSFERS = 5
 """So few have their sums listed sooner than two halves are matched."""
@@ -81,29 +87,27 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
         return Undecided("few transfers timed out")
     try:
         search = _Search(calls, kinds, watch)
-        has_many_timeouts = calls.returns.count(FOREVER) >= OPTIMISTIC_MIN_CRASHED_TRANSFERS
-        if has_many_timeouts and (read := search.wrong_total()) is not None:
+        if (read := search.wrong_total()) is not None:
             return Refutation("no-sum", (read,))
-        if has_many_timeouts and (outcome := _despite_timeouts(search, calls, kinds, model, watch.budget)):
+        guided = search.read_by_read(calls, model)
+        patience = patience_for(calls) if is_worth_trying(watch.budget) else 0
+        order = guided.run(watch, min(SUSPICION_TURNS, patience))
+        if order is None and (outcome := _by_counting(search, calls, model)):
             return outcome
-        return search.run(model)
+        order = order or guided.run(watch, patience)
+        return Linearization(order) if order and search.is_legal(order, model) else search.run(model)
     except _TooHardError as error:
         return Undecided(str(error))
 
 
-def _despite_timeouts(
-    search: _Search, calls: Calls, kinds: Kinds, bank: Bank, budget: Budget
-) -> Outcome | None:
-    """Give the optimistic search its turn, and look for a shortfall as soon as it seems stuck."""
-    if not is_worth_trying(budget):
+def _by_counting(search: _Search, calls: Calls, model: Bank) -> Outcome | None:
+    """Try the exact argument that suits the number of timeouts."""
+    if calls.returns.count(FOREVER) >= SHORTFALL_MIN_CRASHED_TRANSFERS:
         return shortfalls.refute(calls, search.is_read, search.terms)
-    optimistic, patience = search.optimistic(calls, kinds, bank), first_patience(calls)
-    order = optimistic.run(budget, min(SUSPICION_STEPS, patience))
-    if order is None:
-        if refutation := shortfalls.refute(calls, search.is_read, search.terms):
-            return refutation
-        order = optimistic.run(budget, patience)
-    return None if order is None else Linearization(order)
+    with suppress(_TooHardError):
+        if not isinstance(outcome := search.run(model), Undecided):
+            return outcome
+    return None
 
 
 class _Search:
@@ -134,7 +138,6 @@ class _Search:
         self._units = {account: base**digit for digit, account in enumerate(accounts)}
         packed = {kind: self._pack(some) for kind, some in terms.items()}
         self._packed = [*map(packed.__getitem__, calls.kinds), self._pack(opening)]
-        self._base = base
 
     def _pack(self, terms: Sequence[tuple[str, int]]) -> int:
         return sum(amount * self._units[account] for account, amount in terms)
@@ -146,36 +149,30 @@ class _Search:
         expected = next(iter(totals.values()), 0)
         return next((call for call, total in totals.items() if total != expected), None)
 
-    def optimistic(self, calls: Calls, kinds: Kinds, bank: Bank) -> OptimisticSearch:
-        """Return an optimistic search of the same calls.
+    def read_by_read(self, calls: Calls, bank: Bank) -> ReadByRead:
+        """Return a search of the same calls that tries the likely sets first, with numbered accounts."""
+        places = {account: place for place, account in enumerate(self._units)}
 
-        Up to the first read the model itself takes the steps, since it knows the rules of the opening. Its
-        states are wrapped in a tuple. Later ones are packed, and doubled so that none is `IMPOSSIBLE`.
-        """
-        by_model = problem_of(calls, kinds, *bank.starting(self._opening))
-        call_of = {kind: call for call, kind in enumerate(by_model.kinds)}
+        def balances(terms: Mapping[str, int]) -> tuple[int, ...]:
+            return tuple(terms.get(account, 0) for account in places)
 
-        def step(kind: int, state: Any) -> Any:
-            call = call_of[kind]
-            doubled = 2 * self._packed[call]
-            if type(state) is tuple:
-                after = by_model.step(kind, state[0])
-                if after == IMPOSSIBLE:
-                    return IMPOSSIBLE
-                return doubled if self.is_read[call] else (after,)
+        reads, transfers = {}, {}
+        for call, terms in enumerate(self.terms):
             if self.is_read[call]:
-                return state if state == doubled else IMPOSSIBLE
-            return state + doubled if bank.overdraft or self._has_funds(call, state // 2) else IMPOSSIBLE
+                reads[call] = balances(dict(terms))
+            elif terms:
+                (source, _), (target, amount) = terms
+                transfers[call] = Transfer(places[source], places[target], amount)
+            else:
+                transfers[call] = Transfer(0, 0, 0)
+        opening = None if self._opening is None else balances(by_account(self._opening))
+        return ReadByRead(calls, LikelyTransfers(calls, reads, transfers, overdraft=bank.overdraft), opening)
 
-        problem = by_model._replace(initial=(by_model.initial,), step=step, observers=())
-        return OptimisticSearch(problem)
-
-    def _has_funds(self, call: int, balances: int) -> bool:
-        """Return whether a call overdraws no account. No balance is negative, so each is one digit."""
-        f, transfer, *_ = self._calls[call]
-        if f == "read":
-            return True
-        return bool(balances // self._units[str(transfer["from"])] % self._base >= transfer["amount"])
+    def is_legal(self, order: Sequence[int], bank: Bank) -> bool:
+        """Return whether the model accepts an order. Only the model knows the rules of an unknown opening."""
+        model, state = bank.starting(self._opening)
+        states = accumulate([state, *map(self._calls.__getitem__, order)], model.step)
+        return all(each is not ILLEGAL for each in states)
 
     def _terms(self, number: int) -> list[tuple[str, Any]]:
         """Return the balances that a call read, or how it changes them."""

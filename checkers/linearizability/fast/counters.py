@@ -23,7 +23,7 @@ x crashed, in which case y crashed too. Swap x and y: the later slot is not too 
 addition of zero changes nothing and is inserted afterwards (`observers.py`).
 
 Conditions: all non-zero additions add the same amount. (With arbitrary amounts, deciding which crashed ones
-happened is the subset sum problem. Then only `counter_bounds.py` applies.)
+happened is the subset sum problem. Then `counter_bounds.py` and `unequal_counters.py` apply.)
 """
 
 from __future__ import annotations
@@ -58,6 +58,8 @@ if TYPE_CHECKING:
     from ..outcome import Outcome
 
 _NONE = -1
+UNEQUAL_MIN_CALLS = 50
+"""With fewer calls of unequal amounts, the general search is as fast."""
 
 
 class _Slots(NamedTuple):
@@ -84,7 +86,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     """Decide one counter, or report why the algorithm doesn't apply."""
     those = _sorted(calls, kinds, watch)
     if isinstance(those, Undecided):
-        return counter_bounds.refute(calls, kinds, watch) or those
+        return counter_bounds.refute(calls, kinds, watch) or _of_unequal_amounts(calls, kinds, watch) or those
     if isinstance(those, Refutation):
         return those
     levels = sorted(set(those.levels))
@@ -106,6 +108,14 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     complete = insert_observers(calls, kinds, plain(order[:count]), those.idle, watch)
     assert complete is not None, "a call that is legal in every state can always be placed"
     return Linearization(complete)
+
+
+def _of_unequal_amounts(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None:
+    if len(calls.kinds) < UNEQUAL_MIN_CALLS:
+        return None
+    from .unequal_counters import find_order  # noqa: PLC0415  most counters have equal amounts
+
+    return find_order(calls, kinds, watch)
 
 
 def _sorted(calls: Calls, kinds: Kinds, watch: Watch) -> _Sorted | Refutation | Undecided:

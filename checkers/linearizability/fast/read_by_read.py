@@ -1,0 +1,184 @@
+"""Finds a linearization of a bank or a counter, from each read to the next. It refutes nothing.
+
+Their updates commute, and a read shows the whole state. So a linearization is an order of the reads and, for
+each, a set of updates that adds up to its difference from the read before. With many clients or timeouts
+there are too many such sets to list. The data type yields the likeliest first (`likely_transfers.py`,
+`unequal_counters.py`), and this module decides which to follow.
+
+A wrong set may show only many reads later, and the sets of a dead end hardly ever run out. So the *depths*,
+that is the numbers of reads ordered, take turns. A depth gets twice the work of one that is
+`READS_PER_DOUBLING` reads behind it. The longer the search is stuck, the further back it looks.
+"""
+
+from __future__ import annotations
+
+from bisect import insort
+from heapq import heappop, heappush
+from itertools import count, filterfalse
+from math import log2
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+
+from ..calls import FOREVER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...budget import Watch
+    from ..calls import Calls
+
+READS_PER_DOUBLING = 6
+MAX_DEPTHS = 200
+"""Depths further behind would never get a turn, and are dropped."""
+MAX_TIMEOUTS = 200
+"""So many of the latest unused timeouts are kept. Most take effect soon or never."""
+MAX_VISITS = 2
+"""How often the same calls are left to be ordered, each time with other timeouts spent.
+
+A node that has more kinds of timeouts left than the earlier ones gets its turns in any case.
+"""
+BASE_PATIENCE, PATIENCE_PER_CALL, MAX_PATIENCE = 1_000, 10, 30_000
+"""How many turns without progress end the search. A turn takes about 0.2 ms."""
+
+
+class Node(NamedTuple):
+    """The state after a read. Its `reads` and `updates`, and the calls from `cursor` on, are not ordered."""
+
+    cursor: int
+    reads: tuple[int, ...]
+    updates: tuple[int, ...]
+    """The other calls that return. In both tuples, the first to return comes first."""
+    timeouts: tuple[int, ...]
+    """The calls before `cursor` that never return, and are unused."""
+    state: Any
+    depth: int
+    segment: Sequence[int]
+    """The calls that were ordered since `parent`."""
+    parent: Node | None
+
+
+class Guide(Protocol):
+    """What the search needs to know of a data type."""
+
+    @property
+    def states(self) -> Mapping[int, Any]:
+        """By read, the state that it shows. All other calls count as updates."""
+
+    def segments(self, node: Node) -> Iterator[list[int] | None]:
+        """Yield the updates and the read that may come next, in a legal order. None is a pause."""
+
+    def last_segment(self, node: Node) -> list[int] | None:
+        """Return a legal order of the updates that are left after the last read, if one is found."""
+
+
+def patience_for(calls: Calls) -> int:
+    """Return how many turns without progress are worth trying. It is what an invalid key loses."""
+    return min(MAX_PATIENCE, BASE_PATIENCE + PATIENCE_PER_CALL * len(calls.kinds))
+
+
+class _Depth:
+    """The nodes that have ordered equally many reads."""
+
+    def __init__(self) -> None:
+        self.turns = 0
+        self.nodes: list[tuple[int, int, Node, Iterator[list[int] | None]]] = []
+        """A heap: the turns that a node has had, its age, the node, and its untried segments."""
+        self.visits: dict[tuple[tuple[int, ...], tuple[int, ...]], set[tuple[int, ...]]] = {}
+        """By the calls that are open, the kinds of the unused timeouts of each node."""
+
+
+class ReadByRead:
+    """One search, which can be paused and continued."""
+
+    def __init__(self, calls: Calls, guide: Guide, initial: Any) -> None:
+        self._calls, self._guide, self._states = calls, guide, guide.states
+        self._depths: dict[int, _Depth] = {}
+        self._queue: list[tuple[float, int]] = []
+        """A heap of the depths that have nodes, with the one whose turn it is first."""
+        self._ages = count()
+        self._furthest = self._fruitless_turns = 0
+        self._last: Node | None = None
+        self._visit(self._widened(Node(0, (), (), (), initial, 0, (), None)))
+
+    def run(self, watch: Watch, patience: int) -> list[int] | None:
+        """Return an order, or None after `patience` turns without progress, or when nothing is left to try.
+
+        Raises:
+            BudgetExceeded: a limit is reached.
+        """
+        watch.begin("ordering the reads", len(self._states))
+        while self._last is None and self._queue and self._fruitless_turns < patience:
+            watch.spend()
+            self._fruitless_turns += 1
+            _, number = heappop(self._queue)
+            if number in self._depths:
+                self._take_turn(number)
+        return None if self._last is None else _order_up_to(self._last)
+
+    def _take_turn(self, number: int) -> None:
+        depth = self._depths[number]
+        depth.turns += 1
+        turns, age, node, segments = heappop(depth.nodes)
+        if (segment := next(segments, [])) != []:
+            heappush(depth.nodes, (turns + 1, age, node, segments))
+        if depth.nodes:
+            self._schedule(number)
+        if segment:
+            self._visit(self._after(node, segment))
+
+    def _schedule(self, number: int) -> None:
+        heappush(self._queue, (log2(1 + self._depths[number].turns) - number / READS_PER_DOUBLING, number))
+
+    def _visit(self, node: Node) -> None:
+        """Give a node its turns, unless earlier ones cover it. The last node needs none."""
+        if not node.reads:
+            if (rest := self._guide.last_segment(node)) is not None:
+                self._last = node._replace(segment=rest, parent=node)
+            return
+        depth = self._depths.setdefault(node.depth, _Depth())
+        visits = depth.visits.setdefault((node.reads, node.updates), set())
+        spare = tuple(sorted(map(self._calls.kinds.__getitem__, node.timeouts)))
+        if spare in visits or sum(len(set(each)) >= len(set(spare)) for each in visits) >= MAX_VISITS:
+            return
+        visits.add(spare)
+        if not depth.nodes:
+            self._schedule(node.depth)
+        heappush(depth.nodes, (0, next(self._ages), node, self._guide.segments(node)))
+        if node.depth > self._furthest:
+            for behind in range(self._furthest - MAX_DEPTHS, node.depth - MAX_DEPTHS):
+                self._depths.pop(behind, None)
+            self._furthest, self._fruitless_turns = node.depth, 0
+
+    def _after(self, node: Node, segment: Sequence[int]) -> Node:
+        """Return the node after a segment, and after all reads that need no further update."""
+        state = self._states[segment[-1]]
+        while segment:
+            is_taken = set(segment).__contains__
+            reads, updates, timeouts = (
+                tuple(filterfalse(is_taken, some)) for some in (node.reads, node.updates, node.timeouts)
+            )
+            depth = node.depth + len(node.reads) - len(reads)
+            node = self._widened(Node(node.cursor, reads, updates, timeouts, state, depth, segment, node))
+            deadline = self._calls.returns[node.updates[0]] if node.updates else FOREVER
+            same = (read for read in node.reads if self._states[read] == state)
+            segment = sorted(read for read in same if self._calls.invokes[read] < deadline)
+        return node
+
+    def _widened(self, node: Node) -> Node:
+        """Return a node with the further calls that were invoked before any of its reads returned."""
+        invokes, returns, cursor = self._calls.invokes, self._calls.returns, node.cursor
+        reads, updates, timeouts = [*node.reads], [*node.updates], [*node.timeouts]
+        while cursor < len(invokes) and (not reads or invokes[cursor] < returns[reads[0]]):
+            if returns[cursor] == FOREVER:
+                timeouts.append(cursor)
+            else:
+                insort(reads if cursor in self._states else updates, cursor, key=returns.__getitem__)
+            cursor += 1
+        return Node(cursor, tuple(reads), tuple(updates), tuple(timeouts[-MAX_TIMEOUTS:]), *node[4:])
+
+
+def _order_up_to(last: Node) -> list[int]:
+    segments, node = [], last
+    while node.parent is not None:
+        segments.append(node.segment)
+        node = node.parent
+    return [call for segment in reversed(segments) for call in segment]

@@ -1,0 +1,143 @@
+"""Guides `read_by_read.py` through a counter whose additions have unequal amounts, all of one sign.
+
+The values that were read, the *levels*, give the order of the reads. But many sets of small numbers fill the
+gap between two levels, and a wrong one would show only much later. Three rules avoid most of them:
+
+- Completed additions go first, the most urgent first.
+- An addition has a *last level*, by which it must have taken effect. All that are due by a level must fit
+  below it.
+- What is left of a gap is paid with the timeouts whose amounts are least scarce, so that there is change
+  later.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from itertools import accumulate, islice, pairwise
+from typing import TYPE_CHECKING, TypeAlias
+
+from ...values import ANYTHING
+from ..calls import FOREVER
+from ..outcome import Linearization
+from ..search.optimistic import is_worth_trying
+from .read_by_read import ReadByRead, patience_for
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...budget import Watch
+    from ..calls import Calls, Kinds
+    from .read_by_read import Node
+
+LEVELS_AHEAD = 20
+"""How far the search looks ahead. Few additions are open for longer."""
+MAX_SETS, MAX_SUMS = 2_000, 2_000
+"""For one gap: the most sets of completed additions, and the most sums of timeouts."""
+
+_Change: TypeAlias = dict[int, tuple[float, tuple[int, ...]]]
+"""By sum, the cheapest timeouts that have it, after their cost."""
+
+
+def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None:
+    """Return a linearization, if the counter is of this kind and one is found."""
+    described = [kinds.calls[kind] for kind in calls.kinds]
+    signs = {1 if each.value > 0 else -1 for each in described if each.f == "add" and each.value}
+    is_plain = all(each.f in ("add", "read") for each in described)
+    if len(signs) != 1 or not is_plain or not is_worth_trying(watch.budget):
+        return None
+    sign, initial = signs.pop(), kinds.values[kinds.initial] or 0
+    levels, amounts = {}, {}
+    for call, each in enumerate(watch.over(described, "classifying the calls")):
+        if each.f == "read" and each.known and each.result is not ANYTHING:
+            levels[call] = sign * (each.result - initial)
+        else:
+            amounts[call] = sign * each.value if each.f == "add" else 0
+    order = ReadByRead(calls, _LikelyAdditions(calls, levels, amounts), 0).run(watch, patience_for(calls))
+    return None if order is None else Linearization(order)
+
+
+class _LikelyAdditions:
+    """A state is a level. No amount is negative."""
+
+    def __init__(self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int]) -> None:
+        self._invokes, self._returns = calls.invokes, calls.returns
+        self.states, self._amounts, self._levels = levels, amounts, sorted({0, *levels.values()})
+        self._due: list[list[int]] = [[] for _ in self._levels]
+        """The additions by their last levels. Each needs a gap that is large enough for it."""
+        gaps = [0, *(above - below for below, above in pairwise(self._levels))]
+        invokes = [calls.invokes[read] for read in levels]
+        lowest_from = [*accumulate(reversed([*levels.values()]), min)][::-1]
+        for call, amount in amounts.items():
+            if (later := bisect_left(invokes, calls.returns[call])) < len(invokes):
+                last = bisect_left(self._levels, lowest_from[later])
+                reach = range(last, max(0, last - LEVELS_AHEAD), -1)
+                self._due[next((at for at in reach if gaps[at] >= amount), last)].append(call)
+
+    def segments(self, node: Node) -> Iterator[list[int] | None]:
+        read = min(node.reads, key=self.states.__getitem__)
+        gap, short = self.states[read] - node.state, []
+        for chosen, left, rest in islice(self._sets(node.updates, gap, self._invokes[read]), MAX_SETS):
+            if rest:
+                short.append((chosen, left, rest))
+            else:
+                yield [*sorted(chosen), read] if self._has_room(read, left, node.cursor) else None
+        invokes = [self._invokes[call] for call in node.timeouts]
+        change: dict[int, _Change] = {}
+        paid: list[tuple[float, int, list[int], tuple[int, ...]]] = []
+        for chosen, left, rest in short:
+            usable = bisect_left(invokes, self._returns[left[0]] if left else FOREVER)
+            if usable not in change:
+                change[usable] = self._change(node.timeouts[:usable], max(each[2] for each in short))
+            if rest in change[usable]:
+                cost, timeouts = change[usable][rest]
+                paid.append((cost, len(paid), sorted([*chosen, *timeouts]), left))
+        for _, _, segment, left in sorted(paid):
+            yield [*segment, read] if self._has_room(read, left, node.cursor) else None
+
+    def last_segment(self, node: Node) -> list[int]:
+        return sorted(node.updates)
+
+    def _sets(
+        self, additions: Sequence[int], gap: int, read_invoked: int
+    ) -> Iterator[tuple[tuple[int, ...], tuple[int, ...], int]]:
+        """Yield the additions that may come before a read, those that are left, and the rest of the gap."""
+        stack = [(tuple[int, ...](), tuple[int, ...](), gap)] * (gap >= 0)
+        while stack:
+            chosen, left, rest = stack.pop()
+            if len(chosen) + len(left) == len(additions):
+                yield chosen, left, rest
+                continue
+            call = additions[len(chosen) + len(left)]
+            if self._returns[call] > read_invoked:
+                stack.append((chosen, (*left, call), rest))
+            if self._amounts[call] <= rest and (not left or self._invokes[call] < self._returns[left[0]]):
+                stack.append(((*chosen, call), left, rest - self._amounts[call]))
+
+    def _change(self, timeouts: Sequence[int], most: int) -> _Change:
+        """Return the sums of some timeouts, up to `most`. The last of an amount costs the most."""
+        by_amount: dict[int, list[int]] = defaultdict(list)
+        for call in reversed(timeouts):
+            if self._amounts[call]:
+                by_amount[self._amounts[call]].append(call)
+        change: _Change = {0: (0.0, ())}
+        for amount, equal in by_amount.items():
+            for taken, call in enumerate(equal[: most // amount]):
+                own = 1 / (len(equal) - taken)
+                for total, (cost, calls) in [*islice(change.items(), MAX_SUMS)]:
+                    known = change.get(total + amount)
+                    if total + amount <= most and (known is None or cost + own < known[0]):
+                        change[total + amount] = cost + own, (*calls, call)
+        return change
+
+    def _has_room(self, read: int, left: Sequence[int], cursor: int) -> bool:
+        """Return whether the additions in `left` and from `cursor` on fit below the next levels."""
+        needed = self.states[read]
+        first = bisect_left(self._levels, needed)
+        for at in range(first, min(first + LEVELS_AHEAD, len(self._levels))):
+            for call in self._due[at]:
+                if call >= cursor or call in left:
+                    needed += self._amounts[call]
+            if needed > self._levels[at]:
+                return False
+        return True
