@@ -179,6 +179,10 @@ def _go_back(problem: Problem, path: Path, stage: int) -> None:
     for passed in range(stage, now[STAGE]):
         path.open[now[OPEN]] = problem.completed[passed]
         now[OPEN] += 1
+    for step in range(path.before[3 * stage + 2], now[TAKEN]):
+        if problem.returns[path.trail[step * STEP + CALL]] >= problem.forever:
+            path.open[now[OPEN]] = path.trail[step * STEP + CALL]
+            now[OPEN] += 1
     now[STAGE], now[STATE] = stage, path.before[3 * stage]
     now[INVOKED], now[TAKEN] = path.before[3 * stage + 1], path.before[3 * stage + 2]
     count = 0
@@ -240,6 +244,8 @@ def _take(problem: Problem, core: Column, path: Path, call: int) -> None:
     )
     now[TAKEN], now[STATE] = now[TAKEN] + 1, state
     path.used[call], path.settled[call] = now[STAGE], min(path.settled[call], now[STAGE])
+    if problem.returns[call] >= problem.forever:  # it would stay open for good, and slow down every stage
+        _close(path, call)
     blind = core[problem.kinds[call] * RULE + CLASS] == BLIND
     for place in range(now[OPEN]):
         other = path.open[place]

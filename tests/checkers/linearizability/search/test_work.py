@@ -47,8 +47,7 @@ def test_the_permutations_of_slow_appends_do_not_hide_an_earlier_mistake():
 
 @pytest.fixture
 def _soon_suspicious(monkeypatch):
-    for module in (optimistic, banks):
-        monkeypatch.setattr(module, "SUSPICION_STEPS", 2_000)
+    monkeypatch.setattr(optimistic, "SUSPICION_STEPS", 2_000)
 
 
 @pytest.mark.usefixtures("_soon_suspicious")
@@ -63,10 +62,16 @@ def test_a_store_that_stands_still_is_refuted_before_the_optimistic_search_gives
 def test_the_optimistic_search_goes_on_after_a_false_suspicion(model, monkeypatch):
     lines = history_of(model, 600, 0.08, clients=4)
     unpaused, work = proved(model, lines)
-    for module in (optimistic, banks):
-        monkeypatch.setattr(module, "SUSPICION_STEPS", 1)
+    monkeypatch.setattr(optimistic, "SUSPICION_STEPS", 1)
+    monkeypatch.setattr(banks, "SUSPICION_TURNS", 1)
     paused, same_work = proved(model, lines)
     assert (paused.valid, paused.certificate, same_work) == (True, unpaused.certificate, work)
+
+
+def test_the_greedy_search_forgets_the_timeouts_that_it_has_used():
+    """Otherwise its work grows with the square of the length, and a dearer search has to take over."""
+    result, _ = proved("cas-register", history_of("cas-register", 30_000, 0.05, clients=20))
+    assert (result.valid, result.method) == (True, "greedy")
 
 
 def test_transactions_get_one_optimistic_search(monkeypatch):
