@@ -1,4 +1,7 @@
-"""However one history is written, it gets its verdict or one question, and never the opposite verdict."""
+"""However one history is written, it gets its verdict or one question, and never the opposite verdict.
+
+A question offers the true answer, and that answer gives the right verdict.
+"""
 
 import re
 from collections import Counter
@@ -9,7 +12,7 @@ import splitbrain
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.analysis.shown_reading import shown_reading
 
-from .twins import advised, judge, write_twin
+from .twins import advised, judge, true_answers, write_twin
 
 HARD = {
     75: "a flag that another field explains",
@@ -21,6 +24,12 @@ HARD = {
     1794: "a flag that agrees by chance with the result of a cas",
     1952: "a flag that agrees by chance with an error",
     2811: "a flag that is named like a key",
+}
+ASKED = {
+    27: "a key with a made-up name",
+    33: "a made-up flag of a cas, which has three answers",
+    465: "two open fields",
+    492: "a count that could be an outcome",
 }
 SEEDS = [
     (*range(16), *HARD),
@@ -40,7 +49,17 @@ def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp
         assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
         for options in advised(said) if fate == "unknown" else ():
             assert "If that is so" not in splitbrain.check(twin.log, **options).reason, (seed, options)
+        if fate == "unknown":
+            assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid, (seed, said)
     assert fates["right"] >= 0.9 * len(seeds)
+
+
+@pytest.mark.parametrize("seed", ASKED, ids=ASKED.values())
+def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
+    twin = write_twin(seed, tmp_path)
+    fate, said = judge(twin)
+    assert fate == "unknown"
+    assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid
 
 
 @pytest.mark.parametrize("seeds", SEEDS)

@@ -25,6 +25,8 @@ import splitbrain
 
 BUGS = ("stale read", "lost key", "mismatch applied")
 MADE_UP = 1 / 6
+FLAGS = {"applied": "mismatch", "found": "absent"}
+"""By the role of a flag in `--map`, the outcome that it tells from ok."""
 NAMES = {
     "client": "client client_id ClientId threadId worker process goroutine session",
     "function": "op kind type method operation cmd action opType",
@@ -313,14 +315,36 @@ def write_twin(seed, folder):
 
 def advised(reason):
     """Return the options of `splitbrain.check` for each command that an unknown verdict advises."""
+    sentences = r"(?:If that is so|If instead .*?|If not|Otherwise), use (--.*?)\."
     for flags in re.findall(
-        r"(?:If that is so|If not), use (--.*?)\.(?= If not,| Also open:| As it was|$)", reason
+        rf"{sentences}(?= If not,| If instead| Otherwise,| Also open:| As it was|$)", reason
     ):
         words, options = shlex.split(flags), {"map": {}, "rename": {}, "ignore": []}
         for flag, text in zip(words[::2], words[1::2], strict=True):
             left, _, right = text.rpartition("=")
             options["ignore"].append(text) if flag == "--ignore" else options[flag[2:]].update({left: right})
         yield options
+
+
+def true_answers(twin, reason):
+    """Return the options that a reason offers anywhere, as far as they are true of the twin."""
+    reading, options = tomlkit.loads(twin.reading.read_text()), {"map": {}, "rename": {}, "ignore": []}
+    roles = {path.rpartition(".")[2]: set(each.values()) for path, each in reading["fields"].items()}
+    meanings = {path.rpartition(".")[2]: each for path, each in reading["outcomes"].items()}
+    for flag, quoted in re.findall(r"--(map|rename|ignore) ('[^']*'|[^\s)]*[^\s).])", reason):
+        (text,) = shlex.split(quoted)
+        left, _, right = text.rpartition("=")
+        field = right.rpartition(".")[2]
+        if flag == "ignore" and roles[field] == {"none"}:
+            options["ignore"].append(text)
+        elif flag == "map" and (left in roles[field] or FLAGS.get(left) in meanings.get(field, {}).values()):
+            options["map"][left] = right
+        elif flag == "rename":
+            *where, word = left.split(":")
+            named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
+            if any(each.get(word) == right for each in named):
+                options["rename"][left] = right
+    return options
 
 
 def judge(twin):

@@ -89,9 +89,9 @@ class _Sums:
 
     def explain(self, refutation: Refutation) -> Explained:
         if self._additions:
-            premise = f"{self._origin}, and every addition adds {show(self._amount)}"
+            premise = f"{self._origin}, and every addition meanwhile adds {show(self._amount)}"
         else:
-            premise = f"{self._origin}, and nothing was added"
+            premise = f"{self._origin}, and nothing was added meanwhile"
         if refutation.rule == "no-sum":
             read = refutation.core[0]
             return Explained(
@@ -100,6 +100,11 @@ class _Sums:
             )
         if refutation.rule == "backwards":
             return self._went_backwards(refutation.core[0], refutation.core[1], premise)
+        if not self._additions:
+            read = next(call for call, result in self._result_of_read.items() if result != self._initial)
+            return Explained(
+                f"nothing explains {self._names.name(read)}: {premise}", ["So it can't have changed."]
+            )
         conclusion = "So the value of a read shows how many additions came before it."
         return Explained(self._impossible_count(), [f"{sentence(premise)}.", conclusion])
 
@@ -137,7 +142,8 @@ class _Sums:
         certain = [add for add in self._additions if returns[add] < invokes[later.call]]
         possible = [add for add in self._additions if invokes[add] < returns[later.call]]
         observed = later.additions
-        since_earlier = ""
+        start = len(self._names.members)
+        since_earlier = f" since {name(start)}" if start < len(self._names.operations) else ""
         if earlier is not None:
             certain = [add for add in certain if invokes[add] > returns[earlier.call]]
             possible = [add for add in possible if returns[add] > invokes[earlier.call]]

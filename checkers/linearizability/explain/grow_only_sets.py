@@ -16,6 +16,7 @@ and stale if a read misses it but a later one contains it again.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
 from ...budget import Budget, Watch
@@ -110,6 +111,8 @@ class GrowOnlySets(DataType):
         del origin
         if refutation.rule not in RULES:
             return None
+        if refutation.rule == "lost" and _comes_back(names, refutation):
+            refutation = replace(refutation, rule="stale")
         headline, *sentences = _words(names.operations, refutation)
         if refutation.rule in ("named-twice", "never-added"):
             headline += _also_lost(names, refutation.core[0])
@@ -118,6 +121,13 @@ class GrowOnlySets(DataType):
     def result(self, operation: Operation, call: Call) -> list[str] | None:
         """Return how many elements a read found."""
         return [elements_found(operation)] if operation.f == "read" and call.known else None
+
+
+def _comes_back(names: Names, refutation: Refutation) -> bool:
+    """Return whether a later read has the element. The algorithm may have seen only a part of the history."""
+    sought = set(map(freeze, refutation.elements or ()))
+    reads = (each for each in names.after(refutation.core[0]) if each.f == "read" and each.status == "ok")
+    return any(not sought.isdisjoint(map(freeze, each.result or ())) for each in reads)
 
 
 def _also_lost(names: Names, number: int) -> str:

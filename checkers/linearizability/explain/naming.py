@@ -65,6 +65,13 @@ class Names:
             if index not in named and (not self._key_named or history.key[index] == history.key[own.index]):
                 yield history[index]
 
+    def after(self, number: int) -> Iterator[Operation]:
+        """Yield the operations of the whole history on a call's key, which began after that call began."""
+        history, own = self._history, self.operations[number]
+        for index in range(own.index + 1, len(history)):
+            if not self._key_named or history.key[index] == history.key[own.index]:
+                yield history[index]
+
     def lacks_writes(self) -> bool:
         """Return whether the witness of a register leaves out a write that may have come within it."""
         behind = self.operations[len(self.members) :]

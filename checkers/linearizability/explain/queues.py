@@ -241,7 +241,7 @@ class _Contents:
                 first = returns[earliest]
                 since += f" once {self._names.brief(earliest)} had returned"
             if value.removal is None:
-                sentences.append(f"{since}; no completed operation removed it.")
+                sentences.append(f"{since}; no completed operation had removed it by then.")
                 continue
             latest = max(value.calls, key=invokes.__getitem__)
             if first < invokes[latest]:
@@ -294,5 +294,5 @@ class _Pair(NamedTuple):
             f"{name(self.call)} had returned before {name(each)} was invoked." for each in self.later
         ]
         if not self.later:
-            sentences.append(f"No completed operation removed {self.waiting.shown}.")
+            sentences.append(f"No completed operation had removed {self.waiting.shown} by then.")
         return sentences

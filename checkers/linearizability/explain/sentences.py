@@ -45,7 +45,9 @@ class Explanation:
         key_named: bool,
     ) -> None:
         self.calls = witness.calls
-        self.kinds = witness.kinds._replace(initial=witness.window.initial)
+        self.kinds = witness.kinds  # those of a container number its values anew, unlike its window
+        if witness.window.start is not None:
+            self.kinds = witness.kinds._replace(initial=witness.window.initial)
         self.names = Names(history, self.kinds, witness, shown, data_type, key_named=key_named)
         self.operations = self.names.operations
         self.members = self.names.members
@@ -120,7 +122,7 @@ class Explanation:
             return f"{core[-2]} and {core[-1]} both replaced {value}, which was stored only once"
         if refutation.rule == "cas-cycle" and len(core) == 1:
             value = self._value(self._needs(refutation.core[0]))
-            return f"{core[0]} found {value}, which no other operation writes{self._since()}"
+            return f"{core[0]} found {value}, which no other operation had written{self._since()} by then"
         if refutation.rule == "cas-cycle":
             return f"each of {listed(core)} needs the value of the one before it, in a cycle"
         if refutation.rule == "counted":
@@ -255,7 +257,7 @@ class Explanation:
     def _cas_cycle(self) -> list[str]:
         core = self._refutation.core
         if len(core) == 1:
-            return [f"{sentence(self._origin())}, so {self._value(self._needs(core[0]))} was never stored."]
+            return [f"{sentence(self._origin())}, so {self._value(self._needs(core[0]))} was not yet stored."]
         needs = [
             f"{self.name(late)} needs the value that only {self.name(early)} writes{self._since()}."
             for early, late in pairwise([core[-1], *core])

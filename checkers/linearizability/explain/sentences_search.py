@@ -141,7 +141,7 @@ class SearchExplanation:
             and call != cut.stuck
         ]
         gone = cut.passed[-1].needed if cut.passed else ()
-        if needed != NONE and len(names.members) == 1:
+        if needed != NONE and (len(names.members) == 1 or not names.flat):
             return f"{stuck} needs {names.value(needed)}."
         if needed != NONE and not left:
             return f"{stuck} needs {names.value(needed)}, but no concurrent or crashed operation writes it."

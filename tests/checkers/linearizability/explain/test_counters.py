@@ -28,7 +28,10 @@ def told(*calls):
     [
         (
             [("add", 2, "ok"), ("read", 3, "ok")],
-            "explains read 3 (process 1, position 2): the initial value is 0, and every addition adds 2",
+            (
+                "explains read 3 (process 1, position 2): the initial value is 0, and every addition"
+                " meanwhile adds 2"
+            ),
             "No subset of the additions gives 3",
         ),
         (
@@ -39,7 +42,7 @@ def told(*calls):
         (
             [("add", 1, "ok"), ("add", 1, "info"), ("read", 4, "ok")],
             "found 4 additions, but only 2 additions can have taken effect by then",
-            "every addition adds 1",
+            "every addition meanwhile adds 1",
         ),
         (
             [("add", 1, "ok"), ("read", 1, "ok"), ("read", 0, "ok")],
