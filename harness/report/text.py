@@ -6,9 +6,9 @@ import json
 import math
 import os
 import re
-import shutil
 import sys
 import textwrap
+from contextlib import suppress
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 
@@ -28,7 +28,12 @@ _BREAKS = re.compile(r"[\t\n\r]+")
 
 def terminal_width() -> int:
     """Return the width to lay text out for: the terminal's, or 100 columns where there is none."""
-    return max(MIN_WIDTH, min(MAX_WIDTH, shutil.get_terminal_size((DEFAULT_WIDTH, 24)).columns))
+    # As `shutil.get_terminal_size`, whose module loads three compressors and would slow down every check.
+    stated = os.environ.get("COLUMNS", "")
+    width = int(stated) if stated.isdecimal() else 0
+    with suppress(OSError):
+        width = width or os.get_terminal_size(1).columns
+    return max(MIN_WIDTH, min(MAX_WIDTH, width or DEFAULT_WIDTH))
 
 
 def colours_wanted() -> bool:
