@@ -139,7 +139,7 @@ def test_a_run_is_checked_without_its_program_and_repeated_only_with_an_allowed_
 
     Path("node").unlink()
     assert splitbrain("check", kept).code == 0
-    assert "does not exist" in splitbrain("replay", kept).reason
+    assert splitbrain("replay", kept).code == 0, "the run has a copy of its program"
 
 
 @pytest.mark.slow
