@@ -276,7 +276,7 @@ def test_a_run_is_judged_and_replayed_on_another_machine_by_the_code_that_it_hol
     shutil.rmtree(tmp_path / "own")
     code, verdict = judged(moved)
     assert code == 64
-    assert f"--allow {moved}/code/mine.py" in verdict["reason"]
+    assert f"--allow {moved}/code." in verdict["reason"]
     assert judged(moved, "--allow", moved / "code")[0] == 0
     assert judged(moved)[0] == 0, "what was allowed once is remembered"
     again = splitbrain("replay", moved)

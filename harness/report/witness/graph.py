@@ -48,8 +48,9 @@ class _Box(NamedTuple):
 
 def draw_graph(witness: Witness, name: str) -> str:
     """Return the picture of a witness's transactions; `name` makes its ids unique in a page."""
-    operations = {each.position: each for each in witness.operations}
-    cycle = [edge for edge in witness.cycle if edge.source in operations and edge.target in operations]
+    graph = witness.graph()
+    operations: dict[int, Event] = {position: node["event"] for position, node in graph.nodes.items()}
+    cycle: list[Edge] = [*graph.graph["cycle"].values()]
     ends = [joined_steps(edge, operations[edge.source], operations[edge.target]) for edge in cycle]
     used = {
         pair for edge, steps in zip(cycle, ends, strict=True) for pair in zip(edge[:2], steps, strict=True)

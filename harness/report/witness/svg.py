@@ -15,7 +15,7 @@ from .text import columns_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from .view import Event, Witness
+    from .view import Edge, Event, Witness
 
 # Sizes in pixels.
 MARGIN, ROW_HEIGHT, BAR_HEIGHT, FAULT_ROW_HEIGHT = 14.0, 36.0, 24.0, 22.0
@@ -67,13 +67,13 @@ def draw_bars(witness: Witness, name: str) -> str:
             text(label, start, top + 15, "fault-label"),
         ]
         width = max(width, start + len(label) * MONOSPACE_PIXELS)
-    on_cycle = {end for edge in witness.cycle for end in edge[:2]}
+    graph = witness.graph()
     for caption, bar in zip(captions, bars.values(), strict=True):
         parts += [
             text(caption, MARGIN, bar.middle + 4, "row"),
-            _draw(bar, on_cycle=bar.operation.position in on_cycle),
+            _draw(bar, graph.nodes[bar.operation.position or 0]["role"]),
         ]
-    parts += _arrows(witness, bars, name)
+    parts += _arrows(graph.graph["cycle"], bars, name)
     return figure(parts, width + MARGIN, height, name, "The operations that contradict each other")
 
 
@@ -88,9 +88,8 @@ def _x_of(time: float, operations: Sequence[Event], x: Mapping[int, float], righ
     return min(later) - EVENT_GAP / 2 if later else right
 
 
-def _draw(bar: _Bar, *, on_cycle: bool) -> str:
+def _draw(bar: _Bar, kind: str) -> str:
     operation, width = bar.operation, bar.right - bar.left
-    kind = "stuck" if operation.blamed else "cycle" if on_cycle else "plain"
     parts = [
         rect(bar.left, bar.top, width, BAR_HEIGHT, f"bar {kind}", rx=5),
         text(operation.label, bar.left + width / 2, bar.middle + 4, "label", text_anchor="middle"),
@@ -101,10 +100,8 @@ def _draw(bar: _Bar, *, on_cycle: bool) -> str:
     return group(parts, title=operation.place, class_=f"operation {kind}")
 
 
-def _arrows(witness: Witness, bars: Mapping[int | None, _Bar], name: str) -> Iterator[str]:
-    for number, edge in enumerate(witness.cycle, start=1):
-        if edge.source not in bars or edge.target not in bars:
-            continue
+def _arrows(cycle: Mapping[int, Edge], bars: Mapping[int | None, _Bar], name: str) -> Iterator[str]:
+    for number, edge in cycle.items():
         source, target = bars[edge.source], bars[edge.target]
         if source.top < target.top:
             corner, kind = source.left + BADGE_RADIUS + 2, "along"

@@ -114,7 +114,11 @@ class Witness(NamedTuple):
     """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
 
     def graph(self) -> nx.DiGraph[int]:
-        """Return the operations, each with its `event`, and the edges between them (see `witness_graph`)."""
+        """Return the graph from which the pictures, DOT and GraphML are made (see `witness_graph`).
+
+        Each operation has its `event` and its `role`: stuck, cycle or plain. The graph's `cycle` has the
+        edges that contradict each other, by their numbers in the list beside a picture.
+        """
         from splitbrain.checkers.linearizability.explain.evidence import witness_graph  # noqa: PLC0415  only for pictures
 
         operations = [{"position": each.position, "event": each} for each in self.operations]
@@ -123,7 +127,15 @@ class Witness(NamedTuple):
             for some in (self.edges, self.cycle)
         )
         graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
+        cycle_edges = [(source, target) for source, target, is_on in graph.edges(data="on_cycle") if is_on]
+        on_cycle = graph.edge_subgraph(cycle_edges)
+        for position, node in graph.nodes.items():
+            is_stuck = "event" in node and node["event"].blamed
+            node["role"] = "stuck" if is_stuck else "cycle" if position in on_cycle else "plain"
         graph.remove_nodes_from([position for position in graph if "event" not in graph.nodes[position]])
+        graph.graph["cycle"] = {
+            number: edge for number, edge in enumerate(self.cycle, start=1) if graph.has_edge(*edge[:2])
+        }
         return graph
 
     @property

@@ -1,5 +1,8 @@
 """Tests a system that is already running: `splitbrain run postgresql --at URL`.
 
+The manual calls it a *running system*. This package is attached to it, splitbrain is a *guest* there, and the
+record of what a run has still to undo is a *visit* (`support/visits.py`).
+
 Each URL is an *endpoint*, and stands in the run as one node. The runner, the clients and the judge are those
 of any other run of servers. In reading order:
 

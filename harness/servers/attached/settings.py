@@ -1,7 +1,8 @@
 """The settings of a run against a running system: its endpoints, and the commands of its faults.
 
-The options are short for settings, as typed. `pinned` turns those into what the run stores: URLs without
-their passwords, and all commands in one JSON text, so that a replay needs no file.
+Each option, such as `--at` or `--begin`, arrives as a setting whose value is the text that the user typed.
+`pinned` turns these typed settings into the settings that the run stores. A stored URL has no password, and
+all commands are stored in one JSON text, so that a replay needs no file.
 """
 
 from __future__ import annotations
