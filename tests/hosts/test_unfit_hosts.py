@@ -63,6 +63,11 @@ def test_ports_that_are_taken_are_named(tmp_path):
     assert failure_of([], tmp_path / "files", ports=(1, 0)).step == "ports"
 
 
+def test_a_command_that_its_alarm_ends_is_a_passing_failure(tmp_path):
+    failure = failure_of(["sh", "-c", "kill -ALRM $$"], tmp_path / "files")
+    assert ("overloaded" in failure.advice, failure.passing) == (True, True)
+
+
 def test_a_host_without_a_shell_is_told_in_its_own_words(tmp_path):
     failure = failure_of(["sh", "-c", "echo This account is not available. >&2"], tmp_path / "files")
     assert "This account is not available" in str(failure)

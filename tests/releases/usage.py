@@ -129,7 +129,7 @@ USING = (
     *(f"{verb} running/redis/latest --json" for verb in ("check", "report")),
     "verify store/*/*-1002 --json",
     "findings --store explored --json",
-    "findings replay --store explored --json",
+    "findings replay --store searched --json",
     "campaign night.toml --store store --dry-run --json",
     f"convert {STALE} stale.edn",
     "conformance examples/lockstep_store.py --runs 1 --json",

@@ -8,16 +8,20 @@ from __future__ import annotations
 
 import os
 import shlex
+import signal
 import subprocess
 from contextlib import suppress
 from typing import IO, TYPE_CHECKING, NamedTuple, Protocol
 
+from ...agent import time_limits
 from .failures import HostFailure
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 CLOSE_SECONDS = 2.0
+EXIT_SECONDS = 0.2
+"""How long after the end of its output a command may take to exit."""
 
 
 class Ends(NamedTuple):
@@ -67,6 +71,11 @@ class CommandTransport:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
 
     def failure(self, said: str) -> HostFailure:
+        with suppress(subprocess.TimeoutExpired):
+            # The loader's alarm ends a command that waits too long for its orders, and prints nothing.
+            if self._process is not None and self._process.wait(EXIT_SECONDS) == -signal.SIGALRM:
+                advice = f"This machine may be overloaded. If it is only slow, set {time_limits.VARIABLE}."
+                return HostFailure("command", "it gave up waiting for the controller", advice, passing=True)
         return HostFailure(
             "command", said.strip() or "it exited without a message", "The command must start a shell."
         )
