@@ -95,7 +95,7 @@ class Marker:
         fresh = {number for number in numbers if first_used.setdefault(number, self._trial) == self._trial}
         if not fresh.isdisjoint(self._given):
             marks.append(REQUEST_NAMES_ID)
-        digest = hash((message.kind, values))
+        digest = hash((message.asked, message.label, values))  # a periodic task may move to another role
         if digest not in self._digests or digest in self._new_digests:
             self._digests.add(digest)
             if self._trial is not None:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ...faults import trials
-from ...faults.trials import FIRST_TWO_NODES, FOLLOWS_OPERATION, STALL
+from ...faults.trials import FIRST_TWO_NODES, FOLLOWS_OPERATION, REQUEST_IS_NEW, REQUEST_NAMES_ID, STALL
 from .baseline import reply_of
 from .grid import Result
 from .message_faults import script_of
@@ -25,12 +25,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ...faults.trials import MessagePoint
-    from ...spec.trial_log import Message, TrialRecord
+    from ...spec.trial_log import Message, TrialLog, TrialRecord
     from .baseline import BaselineCall
     from .grid import Experiment, Script
     from .scenarios import Scenario
 
 LATE_RIVAL_SECONDS = 0.5
+NOVELTY = (REQUEST_IS_NEW, REQUEST_NAMES_ID)
 
 
 def credited_reply(script: Script, record: TrialRecord) -> str | None:
@@ -47,6 +48,22 @@ def credited_reply(script: Script, record: TrialRecord) -> str | None:
         return expected.replies[0]
     has_its_effect = message.may_write or not expected.may_write
     return reply_of(message) if reply_of(message) in expected.replies and has_its_effect else None
+
+
+def aims_by_novelty(script: Script) -> bool:
+    """Return whether a fault takes a message for the operation's because its values have not come before."""
+    return any(fault.at.only in NOVELTY for fault in script.faults)
+
+
+def may_have_struck_a_timer(script: Script, record: TrialRecord, log: TrialLog) -> bool:
+    """Return whether a fault aimed by novelty before this cluster was heard to send the request by itself.
+
+    The first message of a periodic task has new values too.
+    """
+    outside = (message for message in (*log.between, *log.idle) if message.sent < record.began)
+    heard = {(message.asked, message.label) for message in outside}
+    point = script.faults[0].at
+    return point.only in NOVELTY and (point.asked, point.label) not in heard
 
 
 def needs_second_try(script: Script, record: TrialRecord, earlier: Sequence[TrialRecord]) -> bool:

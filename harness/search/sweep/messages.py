@@ -15,11 +15,30 @@ from ...faults import trials
 from ...faults.plan import Plan
 from ...faults.trials import MESSAGE_FAULTS
 from ...judging.trials import TRIALS_RAN
+from ...runner.trials.background import REST_SECONDS
 from ...spec.trial_log import TrialLog, read_trials
 from ...verdict import Cause
-from .baseline import BaselineCall, Planned, Purpose, calls_in, on_fresh_keys, plan_repeats, plan_survey
+from .baseline import (
+    THOROUGH_REST_SECONDS,
+    BaselineCall,
+    Planned,
+    Purpose,
+    calls_in,
+    on_fresh_keys,
+    plan_repeats,
+    plan_survey,
+)
 from .calls import calls_of
-from .credit import LATE_RIVAL_SECONDS, Races, caveats_on, credited_reply, doubts_on_rivals, needs_second_try
+from .credit import (
+    LATE_RIVAL_SECONDS,
+    Races,
+    aims_by_novelty,
+    caveats_on,
+    credited_reply,
+    doubts_on_rivals,
+    may_have_struck_a_timer,
+    needs_second_try,
+)
 from .declared import read_declared
 from .grid import Result
 from .inventory import OF_OPERATIONS, Entry, Inventory, Status
@@ -205,6 +224,9 @@ class MessageSteps(Steps):
             scripts.append((script, experiment))
             if script.is_first and self._has_jobs:  # the fault may cost the only job, and a run needs one
                 scripts.append((plain, None))
+        if any(aims_by_novelty(script) for script, _ in scripts):  # the usual values have to be heard first
+            rest = THOROUGH_REST_SECONDS if self._is_thorough else REST_SECONDS
+            scripts[0] = replace(scripts[0][0], rest=rest), scripts[0][1]
         return scripts
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
@@ -250,7 +272,7 @@ class MessageSteps(Steps):
                 continue
             self._inventory.add_trial(record)
             self._has_seen_violation |= bool(record.broken)
-            reply = credited_reply(script, record)
+            reply = None if may_have_struck_a_timer(script, record, log) else credited_reply(script, record)
             observed.append(
                 Observed(
                     has_struck=record.struck == len(script.faults),

@@ -7,6 +7,7 @@ import pytest
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.sweep import messages
 from splitbrain.search.sweep.calls import calls_of
+from splitbrain.spec.trial_log import TrialLog
 
 from .wire import ADAPTER, Wire
 
@@ -36,15 +37,13 @@ def learn(monkeypatch):
             log = Wire(program, tick).run(plan.trials)
             experiments = steps.learn(SimpleNamespace(path="run", log=log), {"violations": []})
 
-        def attempt(chosen, program=program):
+        def attempt(chosen, program=program, tick=tick):
             log = Wire(program, tick).run(steps.plan(chosen).trials)
             return steps.observe(chosen, SimpleNamespace(log=log)), [one for one in log.trials if one.struck]
 
         def observe(chosen, *records):
             warm_up = SimpleNamespace(messages=[])
-            return steps.observe(
-                chosen, SimpleNamespace(log=SimpleNamespace(trials=[warm_up, *records], rehearsed=False))
-            )
+            return steps.observe(chosen, SimpleNamespace(log=TrialLog(trials=[warm_up, *records])))
 
         return SimpleNamespace(
             steps={(each.group, each.step, each.how.faults[0].at.only) for each in experiments},

@@ -1,6 +1,7 @@
 """What a sweep learns from programs on the made-up wire: each write of an operation is a step, or a doubt."""
 
 import uuid
+from functools import partial
 from itertools import count
 
 import pytest
@@ -60,6 +61,24 @@ def test_a_write_that_a_timer_also_sends_is_tried_by_the_best_sign(learn, of_the
         experiment.result = Result.OK
     caveats = " ".join(learned.sweep.caveats(learned.experiments))
     assert (learned.doubts, "may have struck a periodic task" in caveats) == ("", mark == "follows-operation")
+
+
+def test_the_first_write_of_a_timer_on_a_new_cluster_is_not_taken_for_the_jobs(learn):
+    def program(wire, f, key, *, meets_timer=False):
+        wire.ask(f"LPUSH jobs {key}")
+        if meets_timer and wire.calls[f] > 1:
+            tick(wire)
+        wire.ask(f"SADD done x{wire.calls[f]}", peer="worker")
+
+    def tick(wire):
+        wire.ask("SADD done probe", peer="worker")
+
+    learned, disturbed = learn(program, tick), partial(program, meets_timer=True)
+    [seen], [record] = learned.attempt(learned.at("SADD done"), disturbed)
+    writes = [one for one in (*record.messages, *record.others) if one.label == "SADD done"]
+    assert (seen.is_reached, [bool(one.fault) for one in writes[:2]]) == (True, [False, True])
+    [seen], _ = learned.attempt(learned.at("SADD done"), disturbed, tick=None)
+    assert (seen.has_struck, seen.is_reached) == (True, False), "a timer that starts late"
 
 
 @pytest.mark.parametrize("burst", [1, 2])
