@@ -138,6 +138,8 @@ def caveats_on(experiments: Sequence[Experiment]) -> Iterator[str]:
             f"In {count:,} of the trials that passed, the rival failed while the message was held. If a "
             "lock that expires turned it away, sweep with the fault stall, and its seconds as --lease."
         )
+    if lone := sorted({experiment.workers[0] for experiment in passed if len(set(experiment.workers)) == 1}):
+        yield f"At some steps only {' or '.join(lone)} took the work, so no other worker was struck there."
     points = (script_of(experiment).faults[0].at for experiment in passed)
     for request in dict.fromkeys(point.kind for point in points if point.only == FOLLOWS_OPERATION):
         yield (

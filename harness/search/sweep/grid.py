@@ -132,6 +132,8 @@ class Experiment(Struct, kw_only=True, eq=False):
     """How often its fault did not strike its step."""
     struck_reply: str | None = None
     """The kind of reply for which it was credited."""
+    workers: list[str] = []
+    """The worker that each of its passing tries struck, if several could have taken the work."""
     was_turned_away: bool = False
     """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
     rival_failed: bool = False

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
 
     from ...faults.trials import MessagePoint, Trial
     from ...runner.prepare import Prepared
+    from ...spec.trial_log import TrialRecord
     from ...store.directory import RunDirectory
     from .grid import Experiment, Script
 
@@ -80,7 +82,7 @@ class MessageSteps(Steps):
         super().__init__({name: MESSAGE_FAULTS[name] for name in self._faults.names})
         system, workload = usual.resolved.system, usual.resolved.workload
         self._has_jobs, self._rate = bool(workload.awaited_notes), usual.spec.rate
-        self._calls = calls_of(usual)
+        self._calls, self._sizes = calls_of(usual), Counter(member.role for member in usual.spec.members)
         self._recovery = system.recovery if self._calls.finals else 0.0  # they may expect it to catch up
         self._declared = read_declared(system, self._calls.names, workload.other_functions)
         self._is_thorough = self._has_seen_violation = False
@@ -279,6 +281,7 @@ class MessageSteps(Steps):
                     is_reached=reply is not None,
                     struck_reply=reply,
                     is_tentative=needs_second_try(script, record, log.trials[:place]),
+                    worker=self._struck_worker(script, record),
                     is_turned_away=self._races.is_turned_away(experiment, record),
                     rival_failed=self._races.has_failed(experiment, record),
                     began=record.began / SECOND,
@@ -291,6 +294,14 @@ class MessageSteps(Steps):
                 )
             )
         return observed
+
+    def _struck_worker(self, script: Script, record: TrialRecord) -> str | None:
+        """Return the node of a first fault at a write, if other workers could have taken its work."""
+        role = script.faults[0].at.asker
+        is_by_chance = role in self._rest.workers and self._sizes[role] > 1
+        if not is_by_chance or len(script.faults) > 1 or not script.expected.may_write:
+            return None
+        return next((message.node for message in (*record.messages, *record.others) if message.fault), None)
 
     # The verdict
 

@@ -26,6 +26,8 @@ class Observed:
     struck_reply: str | None = None
     is_tentative: bool = False
     """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
+    worker: str | None = None
+    """The node that was struck, if it is one of several that fetch their work. No trial can choose it."""
     is_turned_away: bool = False
     """Whether its rival stopped short of what it usually sends, and so may not have raced."""
     rival_failed: bool = False

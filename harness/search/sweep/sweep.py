@@ -38,6 +38,8 @@ ATTEMPTS = 3
 """How often an experiment may stay undecided, or strike nothing. No later pass cancels a violation."""
 MAX_MISSES = 6
 """How often it may miss its step in all. To strike a timer's message instead is chance."""
+MAX_TRIES_FOR_ANOTHER_WORKER = 6
+"""Workers may differ, as during a release, so two are struck. But a standby never takes any work."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -144,7 +146,7 @@ class Sweep:
             """Its neighbours in the grid mostly break by the same bug, so other bugs are looked for first."""
             group = experiment.group
             neighbours = by_step[group, experiment.step] + by_fault[group, experiment.fault]
-            tries = experiment.attempts + experiment.misses
+            tries = experiment.attempts + experiment.misses + len(experiment.workers)
             return experiment.tier, tries, neighbours, not experiment.is_promising, busy_groups[group]
 
         waiting.sort(key=staleness)
@@ -248,7 +250,7 @@ class Sweep:
             experiment.was_turned_away = True
         elif seen.is_tentative and not experiment.attempts:
             experiment.attempts += 1
-        else:
+        elif _note_worker(experiment, seen):
             experiment.result, experiment.why, experiment.run = Result.OK, "", None
             experiment.rival_failed, experiment.struck_reply = seen.rival_failed, seen.struck_reply
             self._follow_up(seen.follow_ups)
@@ -328,6 +330,14 @@ def _found_in(case_run: CaseRun, *, is_certain: bool, has_faults: bool = True) -
         )
         for finding in case_run.findings
     ]
+
+
+def _note_worker(experiment: Experiment, seen: Observed) -> bool:
+    """Note which worker a passing try has struck. Return whether the experiment needs no other."""
+    if seen.worker is None:
+        return True
+    experiment.workers.append(seen.worker)
+    return len(set(experiment.workers)) > 1 or len(experiment.workers) >= MAX_TRIES_FOR_ANOTHER_WORKER
 
 
 def _break(experiment: Experiment, found: list[Found], seen: Observed, *, was_alone: bool) -> None:

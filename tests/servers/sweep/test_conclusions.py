@@ -15,7 +15,7 @@ from splitbrain.findings.fingerprint import Fingerprint
 from splitbrain.search.real.search import Progress
 from splitbrain.search.sweep.grid import Experiment, Grid, Result, Script, resumed
 from splitbrain.search.sweep.steps import Observed, Steps
-from splitbrain.search.sweep.sweep import MAX_MISSES, Sweep
+from splitbrain.search.sweep.sweep import MAX_MISSES, MAX_TRIES_FOR_ANOTHER_WORKER, Sweep
 from splitbrain.search.sweep.verdict import verdict_of_sweep
 
 SPACE = SimpleNamespace(
@@ -27,6 +27,7 @@ RIGHT = {
     "seen at the end": Result.BROKEN,
     "strikes a timer": Result.NOT_REACHED,
     "blocks the rival": Result.OK,
+    "strikes the same worker": Result.OK,
     "turns the rival away": Result.OK,
     "never comes": Result.NOT_REACHED,
     "no answer afterwards": Result.NOT_JUDGED,
@@ -61,6 +62,7 @@ class Model(Steps):
                 is_reached=effect not in ("never comes", "strikes a timer"),
                 has_struck=effect != "never comes",
                 is_tentative=effect == "blocks the rival",
+                worker="worker1" if effect == "strikes the same worker" else None,
                 is_turned_away=effect == "turns the rival away",
                 rival_failed=effect == "turns the rival away",
                 unjudged="silence" * (effect == "no answer afterwards"),
@@ -118,10 +120,23 @@ def test_each_experiment_gets_its_own_result_whatever_shares_its_run(effects):
     verdict = swept(grid)
     assert [experiment.result for experiment in grid.experiments] == [RIGHT[effect] for effect in effects]
     assert (verdict["valid"] is True) == (
-        set(effects) <= {"harmless", "blocks the rival", "turns the rival away"}
+        set(effects) <= {"harmless", "blocks the rival", "strikes the same worker", "turns the rival away"}
     )
     for violation in verdict["violations"]:
         assert (violation["cause"]["fault"], violation["cause"]["was_alone"]) == (violation["kind"], True)
+
+
+@pytest.mark.parametrize(("turns", "tries"), [("aab", 3), ("aaaaaaa", MAX_TRIES_FOR_ANOTHER_WORKER)])
+def test_a_write_of_a_worker_is_tried_until_it_has_struck_a_second_one(turns, tries):
+    workers = iter(turns)
+
+    class InTurn(Model):
+        def observe(self, experiments, run):
+            return [Observed(is_reached=True, has_struck=True, worker=next(workers))]
+
+    grid = grid_of(["harmless"])
+    assert swept(grid, kind=InTurn)["valid"] is True
+    assert len(grid.experiments[0].workers) == tries
 
 
 def test_a_violation_that_no_experiment_shows_alone_is_reported_without_a_cause():
