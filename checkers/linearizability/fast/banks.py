@@ -89,10 +89,14 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
         search = _Search(calls, kinds, watch)
         if (read := search.wrong_total()) is not None:
             return Refutation("no-sum", (read,))
+        # Without timeouts and with few clients, listing all sets is about as fast, and it refutes too.
+        is_calm = FOREVER not in calls.returns and calls.most_open() < MIN_OPEN_CALLS
+        if is_calm and (outcome := _by_counting(search, calls, model)):
+            return outcome
         guided = search.read_by_read(calls, model)
         patience = patience_for(calls) if is_worth_trying(watch.budget) else 0
         order = guided.run(watch, min(SUSPICION_TURNS, patience))
-        if order is None and (outcome := _by_counting(search, calls, model)):
+        if order is None and not is_calm and (outcome := _by_counting(search, calls, model)):
             return outcome
         order = order or guided.run(watch, patience)
         return Linearization(order) if order and search.is_legal(order, model) else search.run(model)

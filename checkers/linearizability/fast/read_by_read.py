@@ -37,7 +37,7 @@ MAX_VISITS = 2
 A node that has more kinds of timeouts left than the earlier ones gets its turns in any case.
 """
 BASE_PATIENCE, PATIENCE_PER_CALL, MAX_PATIENCE = 1_000, 10, 30_000
-"""How many turns without progress end the search. A turn takes about 0.2 ms."""
+"""How many turns without progress end the search. A turn takes 0.1 to 0.5 ms."""
 
 
 class Node(NamedTuple):
