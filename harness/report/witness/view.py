@@ -127,7 +127,7 @@ class Witness(NamedTuple):
             for some in (self.edges, self.cycle)
         )
         graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
-        cycle_edges = [(source, target) for source, target, is_on in graph.edges(data="on_cycle") if is_on]
+        cycle_edges = [ends for ends in graph.edges if graph.edges[ends]["on_cycle"]]
         on_cycle = graph.edge_subgraph(cycle_edges)
         for position, node in graph.nodes.items():
             is_stuck = "event" in node and node["event"].blamed
