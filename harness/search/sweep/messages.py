@@ -237,6 +237,9 @@ class MessageSteps(Steps):
         for (script, experiment), trial in zip(scripts, made, strict=True):
             is_second_try = experiment is not None and bool(experiment.attempts or experiment.misses)
             timed = self._pace.timed(trial, is_first=script.is_first, is_second_try=is_second_try)
+            if experiment is not None and experiment.misses and trial.before and self._survey.has_background:
+                # The baseline runs waited after a set-up, and a short lease that it took has run out by then.
+                timed = replace(timed, listens=True, settles=True)
             delay = LATE_RIVAL_SECONDS if experiment is not None and experiment.was_turned_away else 0.0
             # The first finding is confirmed at once. Later ones are not worth a new cluster each.
             stops = len(experiments) > 1 and not self._has_seen_violation

@@ -47,6 +47,19 @@ def test_a_write_that_is_reached_without_its_usual_lock_is_swept_on_that_way_too
     assert (learned.doubts, learned.surveys) == ("", 1)
 
 
+def test_a_trial_that_missed_its_step_waits_after_its_set_up_as_the_baseline_did(learn):
+    def program(wire, f, key):
+        wire.ask(f"SET {'again' if key in wire.state else 'first'}:{key} 1")
+        wire.state[key] = f
+        wire.afterwards.append(lambda: wire.ask(f"GET seen:{key}", peer="worker"))
+
+    learned = learn(program)
+    experiment = learned.at("SET again:?")[0]
+    assert not learned.sweep.plan([experiment]).trials[-1].settles
+    experiment.misses = 1
+    assert learned.sweep.plan([experiment]).trials[-1].settles
+
+
 def test_a_write_that_comes_the_same_way_after_another_reply_is_only_raced_again(learn):
     def program(wire, f, key):
         wire.ask(f"GET count:{key}", resp("1") if key in wire.state else NIL)
