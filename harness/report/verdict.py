@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..verdict import KINDS, kind_in_words
-from .sanity_checks import availability_limit, observed_text
 from .text import GAP, colours_wanted, number, plural, shorten, terminal_width, wrap
 
 if TYPE_CHECKING:
@@ -237,7 +236,10 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         reason = str(check.get("reason", ""))
         if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
             yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
-    for gate in verdict.get("gates", ()) if everything else ():
+    gates = verdict.get("gates", ())
+    if gates:
+        from .sanity_checks import availability_limit, observed_text  # noqa: PLC0415  only runs have any
+    for gate in gates if everything else ():
         if not gate.get("held"):
             told = shorten(observed_text(gate), 4 * width).removesuffix(".")
             yield from wrap(f"{gate.get('gate')}: {told}.", width, "- ")
@@ -246,9 +248,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         yield from wrap(
             f"Required {each['requirement']}: {'met' if each['held'] else 'missed'} ({figure}).", width
         )
-    if (verbose or verdict.get("valid") is True) and (
-        excused := availability_limit(verdict.get("gates", ()))
-    ):
+    if gates and (verbose or verdict.get("valid") is True) and (excused := availability_limit(gates)):
         yield from wrap(excused, width)
     score = verdict.get("sensitivity")
     asked = verbose or "file" in verdict

@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.columns import is_rising
-from splitbrain.histories.event_times import goes_back
 from splitbrain.histories.history import INFO, LAST, NEVER, NO_TIME, OK, History
 
 if TYPE_CHECKING:
@@ -55,6 +54,8 @@ def _starts_over(history: History) -> bool:
 
 def is_out_of_order(history: History) -> bool:
     """Return whether every event has a time stamp, and some line has an earlier one than the line before."""
+    from splitbrain.histories.event_times import goes_back  # noqa: PLC0415  only for invalid histories
+
     return goes_back(history.invoke, history.complete, history.time, history.end_time)
 
 
