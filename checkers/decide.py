@@ -30,11 +30,10 @@ from .isolation.levels import (
 )
 from .isolation.levels import DEFAULT as STRICT
 from .linearizability.check import UNSET, check_linearizable
-from .models.base import Model, ModelMismatch
+from .models.base import Model, ModelMismatch, WorkloadModel
 from .models.predicates import ClosedPredicate
 from .models.register import MultiRegister
 from .models.variants import Variant, to_decide
-from .models.workloads import WorkloadModel
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -40,7 +40,7 @@ from splitbrain.histories.history import FAIL, OK
 from splitbrain.kernels.runtime import kernel
 
 from ..budget import Budget, BudgetExceeded, Watch
-from ..models import NOTHING, Access, Call, Model, ModelMismatch, fitting
+from ..models import NOTHING, Access, Call, Model, ModelMismatch
 from ..values import freeze, show_name
 from .numbering import Numbering
 from .patterns import NONE, find_patterns
@@ -469,6 +469,8 @@ class KindTable:
 
 
 def _fits(history: History, budget: Budget | None) -> str:
+    from ..models.guess import fitting  # noqa: PLC0415 - it loads every model
+
     try:
         fits = fitting(history, budget)
     except BudgetExceeded as exceeded:

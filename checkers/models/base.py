@@ -25,7 +25,7 @@ from __future__ import annotations
 
 import json
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, NoReturn, Protocol
 
 from ..values import ANYTHING, freeze, same, show
 
@@ -52,6 +52,8 @@ NOTHING: Final = _Mark("NOTHING")
 
 BUILT_IN_PREFIX: Final = f"{__name__.rpartition('.')[0]}."
 """The module prefix of the built-in models."""
+
+WORKLOAD_CHECKERS: Final = "splitbrain.checkers.workloads"
 
 
 class ModelMismatch(Exception):  # noqa: N818 - a mismatch is the caller's mistake, named as the contract names it
@@ -353,6 +355,45 @@ class Possibilities(Model):
         described = [self.model.describe_state(each) for each in state]
         known = [each for each in described if each is not None]
         return " or ".join(known) if len(known) == len(described) else None
+
+
+class WorkloadModel(Model):
+    """A model that is decided by `checked_by`, and not by the search for a linearization."""
+
+    checked_by: ClassVar[str] = ""
+    """Finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
+    spans_keys: ClassVar[bool] = False
+    """Whether some operations are about all keys, so that the history can't be checked key by key."""
+    as_written: ClassVar[bool] = False
+    """Whether it needs the results that the reader's conventions drop, such as the row that an add made."""
+    is_ambiguous: ClassVar[bool] = False
+    """Whether programs that promise more may log the same shapes, so that it passes only if it is named."""
+
+    def starting(self, initial: Any) -> NoReturn:
+        """Refuse: only the search for a linearization asks for an initial state."""
+        self.step(initial, Call(""))
+
+    def step(self, state: Any, call: Call) -> NoReturn:
+        """Refuse: there is no sequential behaviour."""
+        del state, call
+        raise ModelMismatch(
+            f"The model {self.name} is not checked for linearizability, so it takes no initial state and"
+            " needs the whole history: use `splitbrain check` without --initial and --follow."
+        )
+
+    def refuse_unused_rules(self) -> None:
+        """Raise ModelMismatch if a subclass has rules that its check would never apply."""
+        if self.checked_by and not self.checked_by.startswith(WORKLOAD_CHECKERS):
+            return  # its own check may call them
+        for rule in ("step", "next_states"):
+            if getattr(type(self), rule) is not getattr(WorkloadModel, rule):
+                raise ModelMismatch(
+                    f"{type(self).__name__} overrides `{rule}`, which the check of its base never calls:"
+                    " derive it from Model or from a model that is checked for linearizability."
+                )
+
+    def complaint(self, call: Call) -> str | None:
+        return super().complaint(call) or unapplied_complaint(call)
 
 
 def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:

@@ -25,6 +25,7 @@ from splitbrain.histories.kafka import is_kafka
 
 from ..budget import Budget, Watch
 from ..values import show_name
+from . import sequential_models_in
 from .base import Call, Model, ModelMismatch
 from .jepsen_tests import JEPSEN_TESTS
 from .predicates import ClosedPredicate
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.history import History
 
-    from .workloads import WorkloadModel
+    from .base import WorkloadModel
 
 _Placed: TypeAlias = "tuple[int, Call]"
 """An operation and its position."""
@@ -54,17 +55,8 @@ WORKLOADS: tuple[type[WorkloadModel], ...] = (*BY_FUNCTIONS, ClosedPredicate, *J
 
 def _built_in() -> tuple[type[Model], ...]:
     """Return the sequential models in this folder, in the order in which they are guessed."""
-    package = __name__.rpartition(".")[0]
-    names = sorted(f"{package}.{module.name}" for module in iter_modules(import_module(package).__path__))
-    modules = [import_module(name) for name in names if name != __name__]
-    models = [
-        value
-        for module in modules
-        for value in vars(module).values()
-        if isinstance(value, type) and issubclass(value, Model) and value.__module__ == module.__name__
-    ]
-    named = (model for model in models if vars(model).get("name") and not model.__name__.startswith("_"))
-    named = (model for model in named if model not in WORKLOADS)
+    modules = sorted(module.name for module in iter_modules(import_module(__package__).__path__))
+    named = (model for module in modules for model in sequential_models_in(module))
     return tuple(sorted(named, key=lambda model: -model.preference))
 
 

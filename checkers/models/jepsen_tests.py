@@ -10,8 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..values import show
-from .base import changed_complaint, is_integer
-from .workloads import WorkloadModel
+from .base import WorkloadModel, changed_complaint, is_integer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

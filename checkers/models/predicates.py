@@ -23,8 +23,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..values import show
-from .base import is_integer
-from .workloads import WorkloadModel
+from .base import WorkloadModel, is_integer
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .base import BUILT_IN_PREFIX, Model, ModelMismatch, Possibilities
-from .workloads import WorkloadModel
+from .base import BUILT_IN_PREFIX, Model, ModelMismatch, Possibilities, WorkloadModel
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

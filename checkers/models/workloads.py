@@ -7,57 +7,14 @@ for the workload's anomalies directly.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
 from ..values import show
-from .base import Call, Model, ModelMismatch, is_integer, list_complaint, unapplied_complaint
+from .base import WORKLOAD_CHECKERS, Call, WorkloadModel, is_integer, list_complaint
 from .log import are_entries, is_offset
 
-if TYPE_CHECKING:
-    from typing import NoReturn
-
-_CHECKERS = "splitbrain.checkers.workloads"
 READS = ("read", "final-read")
 MAX_TTL_SECONDS = 2**63
-
-
-class WorkloadModel(Model):
-    """A model that is decided by `checked_by`, and not by the search for a linearization."""
-
-    checked_by: ClassVar[str] = ""
-    """Finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
-    spans_keys: ClassVar[bool] = False
-    """Whether some operations are about all keys, so that the history can't be checked key by key."""
-    as_written: ClassVar[bool] = False
-    """Whether it needs the results that the reader's conventions drop, such as the row that an add made."""
-    is_ambiguous: ClassVar[bool] = False
-    """Whether programs that promise more may log the same shapes, so that it passes only if it is named."""
-
-    def starting(self, initial: Any) -> NoReturn:
-        """Refuse: only the search for a linearization asks for an initial state."""
-        self.step(initial, Call(""))
-
-    def step(self, state: Any, call: Call) -> NoReturn:
-        """Refuse: there is no sequential behaviour."""
-        del state, call
-        raise ModelMismatch(
-            f"The model {self.name} is not checked for linearizability, so it takes no initial state and"
-            " needs the whole history: use `splitbrain check` without --initial and --follow."
-        )
-
-    def refuse_unused_rules(self) -> None:
-        """Raise ModelMismatch if a subclass has rules that its check would never apply."""
-        if self.checked_by and not self.checked_by.startswith(_CHECKERS):
-            return  # its own check may call them
-        for rule in ("step", "next_states"):
-            if getattr(type(self), rule) is not getattr(WorkloadModel, rule):
-                raise ModelMismatch(
-                    f"{type(self).__name__} overrides `{rule}`, which the check of its base never calls:"
-                    " derive it from Model or from a model that is checked for linearizability."
-                )
-
-    def complaint(self, call: Call) -> str | None:
-        return super().complaint(call) or unapplied_complaint(call)
 
 
 class Echo(WorkloadModel):
@@ -66,7 +23,7 @@ class Echo(WorkloadModel):
     name: ClassVar[str] = "echo"
     summary: ClassVar[str] = "a server that returns what it is sent: echo v -> v"
     functions: ClassVar[tuple[str, ...]] = ("echo",)
-    checked_by: ClassVar[str] = f"{_CHECKERS}.requests:check_echo"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.requests:check_echo"
 
 
 class UniqueIds(WorkloadModel):
@@ -75,7 +32,7 @@ class UniqueIds(WorkloadModel):
     name: ClassVar[str] = "unique-ids"
     summary: ClassVar[str] = "a generator of ids: generate -> an id that no other call gets"
     functions: ClassVar[tuple[str, ...]] = ("generate",)
-    checked_by: ClassVar[str] = f"{_CHECKERS}.requests:check_unique_ids"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.requests:check_unique_ids"
 
 
 class GSet(WorkloadModel):
@@ -87,7 +44,7 @@ class GSet(WorkloadModel):
         "an eventually consistent set: add v, read -> list; final reads must contain every element"
     )
     functions: ClassVar[tuple[str, ...]] = ("add", *READS)
-    checked_by: ClassVar[str] = f"{_CHECKERS}.sets:check_set"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.sets:check_set"
 
     def complaint(self, call: Call) -> str | None:
         """Require a list as the result of a read. Go writes an empty one as null."""
@@ -98,7 +55,7 @@ class GSet(WorkloadModel):
 class PromptSet(GSet):
     """The `g-set` of a system that claims to be linearizable. Even its first final reads must be complete."""
 
-    checked_by: ClassVar[str] = f"{_CHECKERS}.sets:check_prompt_set"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.sets:check_prompt_set"
 
 
 class Broadcast(GSet):
@@ -116,7 +73,7 @@ class PnCounter(WorkloadModel):
     ignores_results: ClassVar[tuple[str, ...]] = ("add",)
     summary: ClassVar[str] = "an eventually consistent counter: add n, read; final reads return the sum"
     functions: ClassVar[tuple[str, ...]] = ("add", *READS)
-    checked_by: ClassVar[str] = f"{_CHECKERS}.counters:check_final_sums"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.counters:check_final_sums"
     only_grows: ClassVar[bool] = False
 
     def complaint(self, call: Call) -> str | None:
@@ -144,7 +101,7 @@ class CounterBounds(GCounter):
     summary: ClassVar[str] = (
         "a growing counter: each read lies between the acknowledged and the attempted sum"
     )
-    checked_by: ClassVar[str] = f"{_CHECKERS}.counters:check_bounds"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.counters:check_bounds"
 
 
 class TotalQueue(WorkloadModel):
@@ -156,7 +113,7 @@ class TotalQueue(WorkloadModel):
         "a queue that is drained at the end: each enqueued element is dequeued at least once"
     )
     functions: ClassVar[tuple[str, ...]] = ("enqueue", "dequeue", "final-dequeue")
-    checked_by: ClassVar[str] = f"{_CHECKERS}.queues:check_total_queue"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.queues:check_total_queue"
 
 
 class DrainedQueue(TotalQueue):
@@ -164,7 +121,7 @@ class DrainedQueue(TotalQueue):
 
     name: ClassVar[str] = "drained-queue"
     summary: ClassVar[str] = "a total-queue in which each dequeue without an answer may have taken an element"
-    checked_by: ClassVar[str] = f"{_CHECKERS}.queues:check_drained_queue"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.queues:check_drained_queue"
 
 
 class Kafka(WorkloadModel):
@@ -182,7 +139,7 @@ class Kafka(WorkloadModel):
         "crash",
         "debug-topic-partitions",
     )
-    checked_by: ClassVar[str] = f"{_CHECKERS}.kafka:check_kafka"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.kafka:check_kafka"
 
     def complaint(self, call: Call) -> str | None:
         if call.f in ("assign", "rewind") and not isinstance(call.value, list):
@@ -225,7 +182,7 @@ class Watches(WorkloadModel):
         "streams of changes: put, delete -> revision; watch from a revision, poll -> events"
     )
     functions: ClassVar[tuple[str, ...]] = ("put", "delete", "watch", "poll")
-    checked_by: ClassVar[str] = f"{_CHECKERS}.watches:check_watches"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.watches:check_watches"
     spans_keys: ClassVar[bool] = True
 
     def complaint(self, call: Call) -> str | None:
@@ -261,7 +218,7 @@ class Leases(WorkloadModel):
         "keys with a time to live: grant ttl, renew -> true or false, revoke, leased-keys"
     )
     functions: ClassVar[tuple[str, ...]] = ("grant", "renew", "revoke", "leased-keys")
-    checked_by: ClassVar[str] = f"{_CHECKERS}.leases:check_leases"
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.leases:check_leases"
     spans_keys: ClassVar[bool] = True
 
     def complaint(self, call: Call) -> str | None:

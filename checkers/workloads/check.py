@@ -17,8 +17,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.history import History, Operation
 
-    from ..models.base import Model
-    from ..models.workloads import WorkloadModel
+    from ..models.base import Model, WorkloadModel
 
 FINAL_FUNCTIONS = frozenset({"final-read", "final-dequeue", "rewind"})
 """Functions that belong to the final phase by their name."""

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, decide_between
 from splitbrain.checkers.linearizability.check import UNSET
-from splitbrain.checkers.models import BUILT_IN, Model, choose
-from splitbrain.checkers.models.base import ModelError, ModelMismatch
+from splitbrain.checkers.models import built_in, is_built_in
+from splitbrain.checkers.models.base import Model, ModelError, ModelMismatch
 from splitbrain.checkers.values import show_name
 from splitbrain.histories.function_names import obstacle
 
@@ -50,9 +50,8 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
     """
     own = options.own_model
     name = (options.model or _guess(history, options, budget)) if own is None else ""
-    for ours in BUILT_IN:
-        if ours.name == name:
-            return name, ours()
+    if own is None and (ours := built_in(name)):
+        return name, ours()
     from ..plugins import registry  # noqa: PLC0415  our own models don't need it
 
     if own is None:
@@ -65,7 +64,7 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
 
 def answering_for(model: Model) -> AbstractContextManager[None]:
     """Report exceptions of a user-defined model as an error message with file and line."""
-    if type(model) in BUILT_IN:
+    if is_built_in(type(model)):
         return nullcontext()
     from ..plugins import registry  # noqa: PLC0415  as above
 
@@ -73,6 +72,8 @@ def answering_for(model: Model) -> AbstractContextManager[None]:
 
 
 def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
+    from splitbrain.checkers.models.guess import BUILT_IN, choose  # noqa: PLC0415  it loads every model
+
     # These options make sense only for a sequential model.
     sequential = options.states_initial or bool(options.stated(("consistency", "nil_reads", "method")))
     try:
@@ -136,6 +137,6 @@ def decide(case: Case) -> CheckResult:
             level = options.consistency
             return decide_between(level, at_level) if level in BETWEEN else at_level(level)
     except (ModelMismatch, ModelError, LevelError) as error:
-        if isinstance(error, ModelMismatch) and type(model) in BUILT_IN:
+        if isinstance(error, ModelMismatch) and is_built_in(type(model)):
             _refuse_misnamed(history, [type(model)], error)
         raise UsageError(f"{history.source}: {error}") from error

@@ -19,8 +19,7 @@ import orjson
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability.check import UNSET
 from splitbrain.checkers.linearizability.online import Stream
-from splitbrain.checkers.models.base import ModelMismatch
-from splitbrain.checkers.models.workloads import WorkloadModel
+from splitbrain.checkers.models.base import ModelMismatch, WorkloadModel
 from splitbrain.checkers.result import CheckResult, Valid, Violation
 from splitbrain.histories import HistoryError
 from splitbrain.histories.reading import read_entries

@@ -133,12 +133,16 @@ def _names(options: CheckOptions) -> Names:
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
     """Return the function names of each built-in model that the history may be about."""
-    from splitbrain.checkers.models import BUILT_IN  # noqa: PLC0415  keeps --help fast
+    from splitbrain.checkers import models  # noqa: PLC0415  keeps --help fast
 
     own = options.own_model
     if own is not None:
-        return [each.functions for each in BUILT_IN if each in (own, type(own))]
-    return [each.functions for each in BUILT_IN if options.model in (None, each.name)]
+        is_built_in = models.is_built_in(own if isinstance(own, type) else type(own))
+        return [own.functions] if is_built_in else []
+    if options.model is None:
+        return [each.functions for each in models.BUILT_IN]
+    named = models.built_in(options.model)
+    return [] if named is None else [named.functions]
 
 
 def _refuse_missing_keys(history: History) -> None:

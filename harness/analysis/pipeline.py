@@ -11,8 +11,8 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
+from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, to_decide
-from splitbrain.checkers.models.workloads import WorkloadModel
 from splitbrain.histories.errors import TIED, MemoryLimitError, StatedInitial
 
 from ..errors import UNKNOWN, UsageError

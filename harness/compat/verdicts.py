@@ -67,8 +67,8 @@ def _renamed(value: Any, words: Mapping[str, str]) -> Any:
 
 # Before 0.5.0 these facts were stored only as sentences. Those are frozen, so it is safe to read them.
 
-_ADAPTERS_MISTAKE = re.compile(r"\w+\.\w+ \(.*\) failed: |.* which is not a JSON value")
-_OUTSIDE_THE_SYSTEM = re.compile(
+_ADAPTERS_MISTAKE = r"\w+\.\w+ \(.*\) failed: |.* which is not a JSON value"
+_OUTSIDE_THE_SYSTEM = (
     r"machine was starved|--timeout|[Nn]ot decided|was not tested|history proves nothing"
     r"|sanity checks failed \((?:(?:faults-took-effect|triggers-fired|attempted-during-faults"
     r"|operations-overlapped|protocol-moved|seeded-bug-found)(?:, )?)+\)"
@@ -77,9 +77,9 @@ _OUTSIDE_THE_SYSTEM = re.compile(
 
 def was_adapters_mistake(error: object) -> bool:
     """Return whether an error in an old history came from the adapter's own code."""
-    return isinstance(error, str) and bool(_ADAPTERS_MISTAKE.match(error))
+    return isinstance(error, str) and bool(re.match(_ADAPTERS_MISTAKE, error))
 
 
 def old_causes(reason: str) -> tuple[str, ...]:
     """Return the causes of an unknown run in an old journal, as far as a search has to tell them apart."""
-    return ("tested-too-little",) if _OUTSIDE_THE_SYSTEM.search(reason) else ("did-not-serve",)
+    return ("tested-too-little",) if re.search(_OUTSIDE_THE_SYSTEM, reason) else ("did-not-serve",)

@@ -50,7 +50,7 @@ BUILD_OPTION = re.compile(r"--(?:allow|image|program|upgrade-to|setting=server\.
 IMAGE = re.compile(r"(?!.*\.(py|toml):)[^:]+:.+")
 """Distinguishes an image name from a misspelt path in `--allow`."""
 
-URL = re.compile(r"[a-z][a-z0-9+]*:", re.IGNORECASE)
+URL = re.compile(r"[A-Za-z][A-Za-z0-9+]*:")
 """Distinguishes an endpoint, which is allowed only for the command that names it."""
 
 CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")

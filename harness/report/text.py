@@ -7,7 +7,6 @@ import math
 import os
 import re
 import sys
-import textwrap
 from contextlib import suppress
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
@@ -72,7 +71,7 @@ def number(value: float) -> str:
 
 def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> list[str]:
     """Break a text into lines; `first` goes before the first, `rest` (default: blanks) before the others."""
-    lines = textwrap.wrap(
+    lines = _wrapped(
         _UNBREAKABLE.sub(lambda found: found[0].replace(" ", "\N{NO-BREAK SPACE}"), printable(text)),
         width,
         initial_indent=first,
@@ -80,6 +79,15 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
         break_on_hyphens=False,
     )
     return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
+
+
+def _wrapped(text: str, width: int, initial_indent: str = "", **options: Any) -> list[str]:
+    """Break a printable text into lines, as `textwrap.wrap` does."""
+    if len(initial_indent) + len(text) <= width:
+        return [initial_indent + text.rstrip()] if text.strip() else []
+    import textwrap  # noqa: PLC0415  it is slow to import, and a valid verdict has short lines
+
+    return textwrap.wrap(text, width, initial_indent=initial_indent, **options)
 
 
 def clock(seconds: float, decimals: int = 3) -> str:
@@ -109,7 +117,7 @@ def render_table(
         return "\n\n".join(_paragraph(heads, row, width) for row in cells)
     lines = [_line(heads, widths), _line(["-" * each for each in widths], widths)]
     for row in cells:
-        broken = [textwrap.wrap(cell, each) or [""] for cell, each in zip(row, widths, strict=True)]
+        broken = [_wrapped(cell, each) or [""] for cell, each in zip(row, widths, strict=True)]
         lines += [_line(line, widths) for line in zip_longest(*broken, fillvalue="")]
     return "\n".join(lines)
 
@@ -140,7 +148,7 @@ def _paragraph(heads: Sequence[str], row: Sequence[str], width: int) -> str:
     margin = max(map(len, heads[1:]), default=0) + len(GAP) * 2
     lines = [row[0]]
     for head, cell in zip(heads[1:], row[1:], strict=True):
-        lines += textwrap.wrap(
+        lines += _wrapped(
             cell,
             width,
             initial_indent=f"{GAP}{head}".ljust(margin),

@@ -37,7 +37,7 @@ DIGITS_ALIKE = bytes(ord("0") if chr(code).isdigit() and code < 128 else code fo
 LONG_NUMBER_DIGITS = b"0" * 19
 """A long number after translation by `DIGITS_ALIKE`. This search is six times as fast as the regex."""
 STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
-NEVER_ENDED = re.compile(
+NEVER_ENDED = (
     rb'(?i)(?<!\\)("(?:end|return|finish|complete|response)e?d?(?:_?(?:time|at|ts|[num]s))?"\s*:\s*)Infinity'
 )
 """What Python writes for the end of an operation that never returned."""
@@ -109,7 +109,7 @@ def _brackets(text: bytes) -> int:
 def parse_object(text: bytes, name: str, line: int) -> dict[str, Any]:
     """Parse one JSON object. `name` and `line` locate it in error messages."""
     if b"Infinity" in text:
-        text = NEVER_ENDED.sub(rb"\1null", text)
+        text = re.sub(NEVER_ENDED, rb"\1null", text)
     try:
         if LONG_NUMBER.search(text):
             value = json.loads(

@@ -67,7 +67,8 @@ def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
     assert ("splitbrain.checkers.linearizability.explain.minimize" in modules) is (verdict == "invalid")
 
 
-def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(tmp_path):
+@pytest.mark.parametrize(("options", "most"), [([], 128), (["--model", "cas-register"], 111)])
+def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(options, most, tmp_path):
     file = tmp_path / "register.jsonl"
     calls = [("write", value % 3, value % 3) for value in range(500)] + [("read", None, 499 % 3)]
     lines = [
@@ -76,7 +77,7 @@ def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_rea
         for kind, value in (("invoke", asked), ("ok", told))
     ]
     file.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-    code, modules = modules_imported_by(["check", str(file)])
+    code, modules = modules_imported_by(["check", str(file), *options])
     ours = {name.removeprefix("splitbrain.") for name in modules if name.startswith("splitbrain.")}
     assert code == 0
     assert "multiprocessing" not in modules
@@ -87,7 +88,8 @@ def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_rea
         "histories.readers.sessions",
     }
     assert not [name for name in ours if ".explain" in name or ".verifier" in name]
-    assert len(ours) <= 128, sorted(ours)
+    assert ("checkers.models.guess" in ours) is not bool(options)
+    assert len(ours) <= most, sorted(ours)
 
 
 def test_the_public_names_check_verify_and_draw_a_history_from_a_program():

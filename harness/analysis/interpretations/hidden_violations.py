@@ -7,7 +7,7 @@ import shlex
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from splitbrain.checkers.models.workloads import WorkloadModel
+from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.histories.errors import Doubt, HistoryError
 from splitbrain.histories.history import OK
 

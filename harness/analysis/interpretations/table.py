@@ -23,8 +23,7 @@ from splitbrain.checkers.isolation.levels import (
     SEQUENTIAL,
     is_strong,
 )
-from splitbrain.checkers.models.base import ModelMismatch
-from splitbrain.checkers.models.workloads import WorkloadModel
+from splitbrain.checkers.models.base import ModelMismatch, WorkloadModel
 from splitbrain.checkers.values import freeze, name_of_key, show
 from splitbrain.histories.history import OK
 from splitbrain.histories.time_order import by_time
