@@ -187,7 +187,7 @@ class ListAppends:
         text = {
             "incompatible-order": f"{did}, and {self.did(other)}",
             "G1a": f"{did}, but {self.did(other)} and failed",
-            "dirty-update": f"{did} after what {self.did(other)}, and that failed",
+            "dirty-update": f"{did}, although {self.did(other)} before it and failed",
             "G1b": f"{did}, but {self.did(other)} and then appended more",
             "future-read": f"{did}, although {self.did(other)} only later",
             "internal": f"{did}, and {self.did(other)}",
@@ -206,22 +206,47 @@ class ListAppends:
     def reason(self, edge: Edge) -> str:
         """Describe which elements show that one transaction depends on another."""
         if edge.kind == WR:
-            writer = self.transactions.name(edge.source)
-            return f"{self.did(edge.action)}, the last of which {writer} had appended"
+            return self._seen_append(edge)
         links = {RW: "and did not see that", UPDATE: "based on what it had read, and so before"}
         link = links.get(edge.kind, "and later")
-        return f"{self.did(edge.action)}, {link} {self.did(self._next_append(edge))}"
+        action = self._last_read_append(edge) if edge.kind == WW else edge.action
+        return f"{self.did(action)}, {link} {self.did(self._next_append(edge.target, action))}"
 
-    def _next_append(self, edge: Edge) -> int:
-        """Return the target's first append after the version that the edge's action read or wrote."""
-        history, version = self.transactions, self.writers.versions.version
-        appends = [
-            action
-            for action in range(history.first[edge.target], history.first[edge.target + 1])
-            if history.key[action] == history.key[edge.action] and history.kind[action] != READ
+    def _seen_append(self, edge: Edge) -> str:
+        """Describe a read of the source's append. The reader's own elements may follow that."""
+        history = self.recorded or self.transactions
+        read, writer = self.did(edge.action), history.name(edge.source)
+        appended = [history.value(each)[0] for each in self._appends(edge.source, edge.action)]
+        found = history.value(edge.action)
+        seen = [element for element in found if element in appended]
+        if seen and seen[-1] != found[-1]:
+            return f"{read}, of which {writer} had appended {show(seen[-1])}"
+        return f"{read}, the last of which {writer} had appended"
+
+    def _last_read_append(self, edge: Edge) -> int:
+        """Return the append that shows a ww edge. Reads show the order of no two unread appends."""
+        version = self.writers.versions.version
+        if version[edge.action] > 0:
+            return edge.action
+        latest = max(self._appends(edge.source, edge.action), key=version.__getitem__)
+        return latest if version[latest] > 0 else edge.action
+
+    def _next_append(self, transaction: int, action: int) -> int:
+        """Return a transaction's first append after the version that an action read or wrote."""
+        version, appends = self.writers.versions.version, self._appends(transaction, action)
+        is_unread = version[action] == 0 and self.transactions.kind[action] != READ
+        later = [each for each in appends if version[each] > version[action] and not is_unread]
+        unread = [each for each in appends if version[each] == 0]
+        return min(later, key=version.__getitem__) if later else (unread or appends)[0]
+
+    def _appends(self, transaction: int, action: int) -> list[int]:
+        """Return a transaction's appends to the list of an action."""
+        history = self.transactions
+        return [
+            each
+            for each in range(history.first[transaction], history.first[transaction + 1])
+            if history.key[each] == history.key[action] and history.kind[each] != READ
         ]
-        later = [action for action in appends if version[action] > version[edge.action]]
-        return min(later, key=version.__getitem__) if later else appends[0]
 
     def did(self, action: int) -> str:
         history = self.recorded or self.transactions

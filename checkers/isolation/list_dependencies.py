@@ -20,7 +20,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.columns import filled, zeros
-from splitbrain.kernels.runtime import kernel
+from splitbrain.kernels.runtime import kernel, part
 
 from .dependency_graph import CONTINUED, RW, UPDATE, WR, WW, Edges, add_edge, collect_edges
 from .list_versions import (
@@ -183,6 +183,15 @@ def _order_versions(
     return count
 
 
+@part
+def _appends_again(history: ActionColumns, append: int) -> bool:
+    """Return whether an append's transaction made a later one to the same list."""
+    for action in range(append + 1, history.first[history.owner[append] + 1]):
+        if history.kind[action] != READ and history.key[action] == history.key[append]:
+            return True
+    return False
+
+
 @kernel
 def _follow_reads(
     history: ActionColumns,
@@ -232,7 +241,7 @@ def _follow_reads(
                 # The writer of the last version may have unread appends after it.
                 more = rank[each] == 2 and slot == begin[each + 1] - 1
                 # The next version has the same writer, so this one was never committed.
-                if following == owner[made] or more:
+                if (following == owner[made] or more) and _appends_again(history, made):
                     count_flaw(flaws, INTERMEDIATE, action, made)
             if following < 0 or following == transaction:
                 continue

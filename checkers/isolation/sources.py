@@ -56,7 +56,8 @@ def _link(writer: Column, owner: Column, edges: Edges) -> int:
 def reads_of_lists(history: Transactions, begin: Column, append: Column) -> Reads:
     """Take the writer of each read's last element as its source, skipping the reader's own elements.
 
-    Version p of list k was written by the append `append[begin[k] + p]`.
+    Version p of list k was written by the append `append[begin[k] + p]`. A read that has another element
+    there is an anomaly by itself, and has no source.
     """
     source = filled(len(history.key), NOT_FOREIGN)
     _find_last_writers(history.columns, begin, append, source)
@@ -66,16 +67,21 @@ def reads_of_lists(history: Transactions, begin: Column, append: Column) -> Read
 @kernel
 def _find_last_writers(history: ActionColumns, begin: Column, append: Column, source: Column) -> None:
     kind, key, length, owner = history.kind, history.key, history.length, history.owner
+    start, elements = history.start, history.elements
     for read in range(len(kind)):
         if kind[read] != READ or length[read] < 0:
             continue
-        slot = begin[key[read]] + length[read]
-        while slot > begin[key[read]] and append[slot] >= 0 and owner[append[slot]] == owner[read]:
-            slot -= 1
-        if slot == begin[key[read]]:
+        place = length[read]
+        while place > 0:
+            made = append[begin[key[read]] + place]
+            if made < 0 or elements[start[made]] != elements[start[read] + place - 1]:
+                break
+            if owner[made] != owner[read]:
+                source[read] = owner[made]
+                break
+            place -= 1
+        if place == 0:
             source[read] = INITIAL
-        elif append[slot] >= 0:
-            source[read] = owner[append[slot]]
 
 
 class SessionChains(NamedTuple):
