@@ -6,6 +6,9 @@
 
 Lines without an object are skipped and counted. One that begins an object and can't be read is an error,
 since leaving it out would change the history.
+
+The date before an entry is ignored while it agrees with the order of the lines. If it goes back, as in the
+concatenated logs of several clients, it becomes the field `time` of entries that have no times of their own.
 """
 
 from __future__ import annotations
@@ -13,9 +16,10 @@ from __future__ import annotations
 import json
 import re
 from ast import literal_eval
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from ..dialects.vocabulary import means_something
+from ..dialects.vocabulary import END, START, TIME, means_something
 from ..errors import HistoryError, NoHistoryError, TornHistoryError
 from .cells import FLAGS
 from .json_lines import parse_object
@@ -23,7 +27,7 @@ from .source import Entry, Source
 from .spellings import Spelled
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping, Sequence
 
 
 OBJECT = re.compile(rb"""(?m)\{\s*["'].*""")
@@ -32,6 +36,8 @@ PAIR = re.compile(r"""([A-Za-z_][\w.-]*)=("(?:[^"\\]|\\.)*"|[\[{].*?[\]}](?=\s|$
 QUOTED = re.compile(r"'[^']*'")
 PAIRS = re.compile(rb"(?m)^(?:.*\s)?(?:[A-Za-z_][\w.-]*=\S*\s+){2,}[A-Za-z_][\w.-]*=")
 """A line with at least three consecutive pairs."""
+LOGGED_AT = re.compile(rb"[^{=]*?(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?)")
+"""The date that a logger has put before an entry."""
 
 
 def holds_entries(head: bytes) -> bool:
@@ -41,6 +47,36 @@ def holds_entries(head: bytes) -> bool:
 
 def read_log_lines(source: Source) -> Iterator[Entry]:
     """Yield the objects; the other lines become a remark in `source.notes`."""
+    entries: list[Entry] = []
+    dates: list[str | None] = []
+    try:
+        for entry, line in _entries(source):
+            logged = LOGGED_AT.match(line)
+            entries.append(entry)
+            dates.append(logged[1].decode() if logged else None)
+    except TornHistoryError:
+        yield from _dated(entries, dates)  # the caller may tolerate the last line
+        raise
+    yield from _dated(entries, dates)
+
+
+def _dated(entries: Sequence[Entry], dates: Sequence[str | None]) -> Sequence[Entry]:
+    """Give each entry the logger's date, if that says more than the entries and their order do."""
+    known = [date for date in dates if date is not None]
+    goes_back = len(known) == len(dates) and any(later < earlier for earlier, later in pairwise(known))
+    if goes_back and not any(_has_times(entry.fields) for entry in entries):
+        for entry, date in zip(entries, known, strict=True):
+            entry.fields["time"] = date
+    return entries
+
+
+def _has_times(fields: Mapping[str, Any]) -> bool:
+    is_named = any(TIME.fits(name) or START.exactly(name) or END.exactly(name) for name in fields)
+    return is_named or any(_has_times(value) for value in fields.values() if isinstance(value, dict))
+
+
+def _entries(source: Source) -> Iterator[tuple[Entry, bytes]]:
+    """Yield each entry with its line."""
     in_pairs = _is_in_pairs(source.head)
     found = skipped = 0
     for block in source.blocks():
@@ -53,7 +89,7 @@ def read_log_lines(source: Source) -> Iterator[Entry]:
                 raise
             if fields is not None:
                 found += 1
-                yield Entry(number, fields)
+                yield Entry(number, fields), line
             elif line and not line.isspace():
                 skipped += 1
     if skipped and not found:

@@ -272,3 +272,23 @@ def test_registers_of_transactions_may_begin_with_a_value_at_every_level(check):
     assert "use --initial 0" in check(lines, *snapshots)[1]["reason"]
     assert check(lines, *snapshots, "--initial", "x=0", "--initial", "y=0")[0] == 0
     assert check(lines, "--consistency", "serializable", "--initial", "0")[0] == 1
+
+
+@pytest.mark.parametrize(("read", "by_time"), [(1, 0), (3, 1)])
+def test_the_dates_that_a_logger_puts_before_joined_logs_are_read(read, by_time, tmp_path):
+    lines = [
+        *told_by(0, "write", 1),
+        *told_by(0, "write", 2),
+        *told_by(0, "write", 3),
+        *told_by(1, "read", read),
+    ]
+    seconds = (1, 2, 5, 6, 7, 8, 3, 4)
+    log = tmp_path / "clients.log"
+    log.write_text(
+        "".join(
+            f"2026-01-01 12:00:0{second},250 INFO {json.dumps(line)}\n"
+            for second, line in zip(seconds, lines, strict=True)
+        )
+    )
+    assert main(["check", str(log)]) == 2
+    assert main(["check", str(log), "--order", "time"]) == by_time
