@@ -174,8 +174,9 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
                 click.echo(f"{finding.id}: {error}", err=True)  # it may have been fixed
         elif names:
             raise UsageError(
-                f"{finding.id} was seen on real processes only; `splitbrain replay {finding.replay} --on sim "
-                "--search` looks for it in simulation."
+                f"{finding.id} was seen on real processes only; "
+                f"`splitbrain replay {shlex.quote(str(finding.replay))} --on sim --search` "
+                "looks for it in simulation."
             )
 
 

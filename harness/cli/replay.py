@@ -210,7 +210,7 @@ def _run_again(
     if on is not None and on != record.spec.on:
         raise UsageError(
             f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
-            f"`splitbrain replay {directory.path} --on sim --search` looks for one like it."
+            f"`splitbrain replay {shlex.quote(str(directory.path))} --on sim --search` looks for one like it."
         )
     prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
     verdict, again = show_run(prepared, store, json_output=json_output)

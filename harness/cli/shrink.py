@@ -88,8 +88,8 @@ def case_to_shrink(run: Path) -> RunSpec:
         return spec
     raise UsageError(
         f"{directory.path} ran on real processes, whose schedule can't be repeated; "
-        f"`splitbrain replay {directory.path} --on sim --search` looks for its violation in simulation "
-        "and shrinks what it finds."
+        f"`splitbrain replay {shlex.quote(str(directory.path))} --on sim --search` looks for its violation "
+        "in simulation and shrinks what it finds."
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING, Any
 
 from ..plugins.revisions import git
@@ -58,8 +59,8 @@ def commands(answer: Answer, replay: Path) -> list[str]:
     """Return the two commands that show the difference, if a commit is named."""
     if answer.commit is None:
         return []
-    name = answer.commit[:HASH_CHARS]
-    return [f"splitbrain replay {replay} --revision {each}" for each in (name, f"{name}^")]
+    name, file = answer.commit[:HASH_CHARS], shlex.quote(str(replay))
+    return [f"splitbrain replay {file} --revision {each}" for each in (name, f"{name}^")]
 
 
 def bisection_to_json(answer: Answer, top: Path, replay: Path) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
@@ -34,7 +35,7 @@ def render_cause_page(cause: Cause, file: str) -> str:
         picture=draw_cause(cause, found),
         decisions=[(f"{point.time / SECOND:.3f} s", point, failure_rates(point)) for point in found],
         undecided=undecided(cause),
-        replay=f"splitbrain explain {file} --lines",
+        replay=f"splitbrain explain {shlex.quote(str(file))} --lines",
     )
 
 

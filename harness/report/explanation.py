@@ -102,7 +102,8 @@ def where_the_proof_is(verdict: Mapping[str, Any]) -> str:
         paths = " and ".join(f"{file}/{each}" for each in certificates)
         return f"Certificates for `splitbrain verify`: {paths}."
     if certificates:
-        return f"The certificate is in {certificates[0]}: splitbrain verify {certificates[0]} {file}"
+        command = shlex.join(["splitbrain", "verify", certificates[0], str(file)])
+        return f"The certificate is in {certificates[0]}: {command}"
     return "--certificate PROOF writes the certificate, which `splitbrain verify PROOF FILE` re-checks."
 
 

@@ -6,6 +6,7 @@ with a random load, network and disks. A try succeeds if it shows the same kind 
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from contextlib import closing
 from dataclasses import dataclass
@@ -78,9 +79,8 @@ def real_case(directory: RunDirectory) -> RunSpec:
     """
     spec = read_record(directory).spec
     if is_simulated(spec.on):
-        raise UsageError(
-            f"{directory.path} is already a simulated run; `splitbrain shrink {directory.path}` minimises it."
-        )
+        command = shlex.join(["splitbrain", "shrink", str(directory.path)])
+        raise UsageError(f"{directory.path} is already a simulated run; `{command}` minimises it.")
     system = resolve(spec).system
     check_simulable(system)
     return replace(spec, on="sim", patience=3 * system.recovery, environment=USUAL)

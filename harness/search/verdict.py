@@ -7,6 +7,7 @@ Milestones are not required of a search that the user restricted to a size, a wo
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING, Any
 
 from ..conclusion.doubts import Doubt
@@ -94,7 +95,7 @@ def judge(search: SearchResult) -> tuple[bool | str, str]:
 
 
 def _replay_of(file: str | None) -> dict[str, str | None]:
-    return {"file": file, "replay": f"splitbrain replay {file}" if file else None}
+    return {"file": file, "replay": f"splitbrain replay {shlex.quote(file)}" if file else None}
 
 
 def _shortfalls(search: SearchResult, *, may_be_short: bool) -> Iterator[Doubt]:
