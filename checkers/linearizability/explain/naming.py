@@ -14,7 +14,7 @@ from ...values import freeze, listed, micro_operations, name_of_key, same, show
 from ..calls import NONE, Kinds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ...models.base import Call
     from .data_type import DataType
@@ -93,11 +93,22 @@ class Names:
     def refused(self, call: int, value: Any) -> Operation | None:
         """Return an operation on the call's key that would have written this value, but was refused."""
         history = self._history
-        key, failed = (
-            history.key[self.calls.indices[call]],
-            compress(count(), map(FAILED.__eq__, history.status)),
+        failed = compress(count(), map(FAILED.__eq__, history.status))
+        return self._first_writer(chain(failed, sorted(history.unapplied)), call, value)
+
+    def is_written_later(self, call: int, value: Any) -> bool:
+        """Return whether an operation that began after the call may write this value. A witness omits it."""
+        history = self._history
+        later = range(self.calls.indices[call] + 1, len(history))
+        possible = (
+            each for each in later if history.status[each] != FAILED and each not in history.unapplied
         )
-        for index in chain(failed, sorted(history.unapplied)):
+        return value is not None and self._first_writer(possible, call, value) is not None
+
+    def _first_writer(self, indices: Iterable[int], call: int, value: Any) -> Operation | None:
+        history = self._history
+        key = history.key[self.calls.indices[call]]
+        for index in indices:
             asked = history.values[index]
             if history.functions[history.f[index]] == "cas" and isinstance(asked, (list, tuple)):
                 asked = asked[-1]

@@ -162,6 +162,9 @@ class Explanation:
     def _observed(self, call: int, start: int | None) -> str:
         """Describe a call that observed a value which no call wrote since the start."""
         value = self._value(self._needs(call))
+        if start is None and self._is_written_later(call):
+            key = self.names.key_of(call)
+            return f"{self.name(call)} found {value}, which no other operation had written{key} by then"
         if start is None:
             refused = self._refused(call)
             writes = "no operation writes" if refused is None else f"only a failed {refused.f} wrote"
@@ -217,8 +220,13 @@ class Explanation:
     def _refused(self, call: int) -> Operation | None:
         return self.names.refused(call, self.kinds.values[self._needs(call)])
 
+    def _is_written_later(self, call: int) -> bool:
+        return self.names.is_written_later(call, self.kinds.values[self._needs(call)])
+
     def _never_written(self) -> list[str]:
         (call,) = self._refutation.core
+        if self.start is None and self._is_written_later(call):
+            return [f"{sentence(self._origin())}, so {self._value(self._needs(call))} was not yet stored."]
         if self.start is None:
             never = f"{sentence(self._origin())}, so {self._value(self._needs(call))} was never stored."
             refused = self._refused(call)
