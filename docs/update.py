@@ -36,13 +36,12 @@ MODULE_SECTION = re.compile(r"^(## [^\n]*: `([\w.]+)`)\n.*?(?=^## |\Z)", re.MULT
 def type_in(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
     """Run a shell command as a reader would, in a terminal 100 columns wide.
 
-    SPLITBRAIN_INSTALLED names the virtual environment to use instead of this one. What a page tells its
-    reader to install besides is in the folder's `packages`.
+    It uses the folder's `.venv` if there is one, and else this virtual environment.
     """
-    programs = Path(os.environ.get("SPLITBRAIN_INSTALLED", sys.prefix), "bin")
+    own = folder / ".venv"
+    programs = Path(own if own.is_dir() else sys.prefix, "bin")
     environment = os.environ | {
-        "PATH": f"{programs}:{folder}/packages/bin:{os.environ['PATH']}",
-        "PYTHONPATH": str(folder / "packages"),
+        "PATH": f"{programs}:{os.environ['PATH']}",
         "XDG_STATE_HOME": str(folder / "state"),
         "COLUMNS": "100",
         "CLONE": str(ROOT),

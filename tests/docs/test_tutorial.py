@@ -3,8 +3,8 @@
 `docs/update.py` writes the output into the chapters. Times, counts and the witness of a real run vary, so the
 output need only have the same verdict and most of the same words.
 
-CI types them into a plain installation of the built wheel (SPLITBRAIN_INSTALLED), to which each page adds
-only what it tells its reader to install.
+At night each page gets a virtual environment of its own, with the built wheel (SPLITBRAIN_WHEEL) and only
+what the page tells its reader to install.
 """
 
 import json
@@ -13,7 +13,7 @@ import re
 import runpy
 import shlex
 import shutil
-import tomllib
+import venv
 from functools import partial
 from pathlib import Path
 
@@ -23,7 +23,7 @@ DOCS = Path(__file__).parents[2] / "docs"
 CHAPTERS = sorted((DOCS / "tutorial").glob("[1-9]-*.md"))
 PART, steps, type_in = map(runpy.run_path(str(DOCS / "update.py")).get, ("PART", "steps", "type_in"))
 CODES = {"INVALID": 1, "UNKNOWN": 2}
-PLAIN = os.environ.get("SPLITBRAIN_INSTALLED")
+WHEEL = os.environ.get("SPLITBRAIN_WHEEL")
 
 
 def words(text):
@@ -41,12 +41,14 @@ def forget_if_unknown(folder, done):
 
 
 def install_what_it_names(page, folder):
-    for names in re.findall(r"^    pip install (.*)$", page.read_text(), re.MULTILINE) if PLAIN else ():
-        if extra := re.fullmatch(r"'\.\[(\w+)\]'", names):
-            project = tomllib.loads((DOCS.parent / "pyproject.toml").read_text())["project"]
-            names = shlex.join(project["optional-dependencies"][extra[1]])  # noqa: PLW2901  as pip reads it
-        done = type_in(f"pip install --quiet --no-compile --target packages {names}", folder)
-        assert done.returncode == 0, done.stderr
+    if WHEEL is None:
+        return
+    venv.create(folder / ".venv", with_pip=True)
+    named = re.findall(r"^    pip install (.*)$", page.read_text(), re.MULTILINE)
+    # Where a page installs extras of the clone, as in '.[pytest]', the wheel stands for the clone.
+    wanted = [word.replace(".[", f"{WHEEL}[") for line in named for word in shlex.split(line) if word != "."]
+    done = type_in(shlex.join(["pip", "install", "--quiet", *wanted, WHEEL]), folder)
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.nightly
