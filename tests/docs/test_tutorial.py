@@ -46,7 +46,7 @@ def install_what_it_names(page, folder):
     venv.create(folder / ".venv", with_pip=True)
     named = re.findall(r"^    pip install (.*)$", page.read_text(), re.MULTILINE)
     # Where a page installs extras of the clone, as in '.[pytest]', the wheel stands for the clone.
-    wanted = [word.replace(".[", f"{WHEEL}[") for line in named for word in shlex.split(line) if word != "."]
+    wanted = [word.replace(".[", f"{WHEEL}[") for line in named for word in shlex.split(line)]
     done = type_in(shlex.join(["pip", "install", "--quiet", *wanted, WHEEL]), folder)
     assert done.returncode == 0, done.stderr
 
