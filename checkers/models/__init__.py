@@ -71,6 +71,11 @@ def _candidates() -> Iterator[type[Model]]:
     yield from import_module(".guess", __name__).BUILT_IN
 
 
+def __dir__() -> list[str]:
+    """Include the public names that are not loaded yet."""
+    return sorted({*globals(), *__all__})
+
+
 def __getattr__(name: str) -> Any:
     """Return what needs all models to be loaded: a name of `guess`, or a model by the name of its class."""
     guess = import_module(".guess", __name__)

@@ -86,7 +86,8 @@ def test_the_seed_alone_finds_the_violation_again(failure, stores, tmp_path):
             directory=tmp_path,
         )
     assert caught.value.seed == failure.seed
-    assert len(list(tmp_path.iterdir())) == 3
+    assert {".json", ".run", ".txt"} <= {path.suffix for path in tmp_path.iterdir()}
+    assert len(list(tmp_path.iterdir())) == 4
 
 
 def test_a_node_class_by_itself_is_enough(stores):
