@@ -35,10 +35,8 @@ __all__ = [
     "Model",
     "ModelError",
     "ModelMismatch",
-    "built_in",
     "choose",
     "fitting",
-    "is_built_in",
 ]
 
 _MOST_USED = ("register", "kv")
