@@ -159,11 +159,8 @@ class _Weighing:
         if alternatives:
             assumed = Choice(ignored=(guess.table.short_name(path),))
             if guess.reading.roles.get(path):  # --ignore would take that role away
-                assumed = Choice(
-                    words=tuple(
-                        (spelling, "ok") for each in alternatives for spelling, _ in each.choice.words
-                    )
-                )
+                harmless = {spelling: "ok" for each in alternatives for spelling, _ in each.choice.words}
+                assumed = Choice(words=tuple(harmless.items()))
             guess.questions.append(Question(path, assumed, tuple(alternatives)))
 
     def _readings(self, path: str, kind: str, groups: Groups) -> Iterator[tuple[float, str, str]]:

@@ -2,12 +2,14 @@
 
 import json
 import re
-import shlex
+from itertools import product
 
 import pytest
 
 import splitbrain
 from splitbrain.main import main
+
+from ..histories.twins import questions_in
 
 
 def rows(*calls, **common):
@@ -94,13 +96,13 @@ def test_each_command_that_a_question_advises_settles_it(name, tmp_path):
     lines, other = DOUBTFUL[name]
     verdict = splitbrain.check(log := saved(tmp_path, lines))
     assert verdict.valid == "unknown"
-    found = re.search(
-        r"If that is so, use (.*?)\. .*?(?:If not|Otherwise), use (.*?)\.( A|$)", verdict.reason
-    )
-    for further in re.findall(r"If instead .*?, use (.*?)\. [IO]", verdict.reason):
-        assert main(["check", log, *shlex.split(further)]) in (0, 1)
-    assert main(["check", log, *shlex.split(found[1])]) == int(not other)
-    assert main(["check", log, *shlex.split(found[2])]) == int(other)
+    # The first answer to each question is the other reading, and the last one is the guess.
+    codes = [
+        main(["check", log, *(word for answer in answers for option in answer for word in option)])
+        for answers in product(*questions_in(verdict.reason))
+    ]
+    assert set(codes) == {0, 1}
+    assert (codes[0], codes[-1]) == (int(not other), int(other))
 
 
 def test_a_refusal_names_all_that_is_missing():

@@ -12,7 +12,7 @@ import splitbrain
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.analysis.shown_reading import shown_reading
 
-from .twins import advised, judge, true_answers, write_twin
+from .twins import advised, judge, questions_in, true_answers, write_twin
 
 HARD = {
     75: "a flag that another field explains",
@@ -30,6 +30,7 @@ ASKED = {
     33: "a made-up flag of a cas, which has three answers",
     465: "two open fields",
     492: "a count that could be an outcome",
+    2408: "two open fields, of which neither alone explains the violation",
 }
 SEEDS = [
     (*range(16), *HARD),
@@ -48,7 +49,7 @@ def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp
         assert fate != "opposite", (seed, said)
         assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
         for options in advised(said) if fate == "unknown" else ():
-            assert "If that is so" not in splitbrain.check(twin.log, **options).reason, (seed, options)
+            assert not questions_in(splitbrain.check(twin.log, **options).reason), (seed, options)
         if fate == "unknown":
             assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid, (seed, said)
     assert fates["right"] >= 0.9 * len(seeds)
@@ -60,6 +61,14 @@ def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
     fate, said = judge(twin)
     assert fate == "unknown"
     assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid
+
+
+def test_the_answer_about_one_field_settles_no_other_field(tmp_path):
+    _, said = judge(write_twin(2408, tmp_path))
+    assert sorted(questions_in(said)) == [
+        [[("--map", "key=paxido")], [("--ignore", "paxido")]],
+        [[("--rename", f"cas:qiduqo:false={meaning}")] for meaning in ("mismatch", "info", "ok")],
+    ]
 
 
 @pytest.mark.parametrize("seeds", SEEDS)

@@ -15,6 +15,7 @@ import sys
 import tempfile
 from collections import Counter
 from datetime import UTC, datetime
+from itertools import chain, product
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
@@ -313,38 +314,57 @@ def write_twin(seed, folder):
     return twin
 
 
-def advised(reason):
-    """Return the options of `splitbrain.check` for each command that an unknown verdict advises."""
-    sentences = r"(?:If that is so|If instead .*?|If not|Otherwise), use (--.*?)\."
-    for flags in re.findall(
-        rf"{sentences}(?= If not,| If instead| Otherwise,| Also open:| As it was|$)", reason
+def questions_in(reason):
+    """Return the answers to each question of an unknown verdict. An answer is a list of flags with values."""
+    questions, answers = [], []
+    for lead, flags in re.findall(
+        r"(If .*?|Otherwise), use (--.*?)\.(?= If | Otherwise,| As it was|$)", reason
     ):
-        words, options = shlex.split(flags), {"map": {}, "rename": {}, "ignore": []}
-        for flag, text in zip(words[::2], words[1::2], strict=True):
-            left, _, right = text.rpartition("=")
-            options["ignore"].append(text) if flag == "--ignore" else options[flag[2:]].update({left: right})
-        yield options
+        answers.append(_pairs(flags))
+        if lead in ("If not", "Otherwise"):
+            questions, answers = [*questions, answers], []
+    return questions
+
+
+def advised(reason):
+    """Return the options of `splitbrain.check` for each way to answer all questions of an unknown verdict."""
+    return [_options(answers) for answers in product(*questions_in(reason)) if answers]
 
 
 def true_answers(twin, reason):
-    """Return the options that a reason offers anywhere, as far as they are true of the twin."""
-    reading, options = tomlkit.loads(twin.reading.read_text()), {"map": {}, "rename": {}, "ignore": []}
-    roles = {path.rpartition(".")[2]: set(each.values()) for path, each in reading["fields"].items()}
-    meanings = {path.rpartition(".")[2]: each for path, each in reading["outcomes"].items()}
-    for flag, quoted in re.findall(r"--(map|rename|ignore) ('[^']*'|[^\s)]*[^\s).])", reason):
-        (text,) = shlex.split(quoted)
+    """Return the options of the answers that are true of the twin, each whole, as a user would copy it."""
+    reading = tomlkit.loads(twin.reading.read_text())
+    answers = [answer for question in questions_in(reason) for answer in question]
+    answers += map(_pairs, re.findall(r"\((--.*?)\)", reason.partition("Open: whether")[2]))
+    return _options(answer for answer in answers if all(_is_true(reading, *pair) for pair in answer))
+
+
+def _pairs(flags):
+    words = shlex.split(flags)
+    return list(zip(words[::2], words[1::2], strict=True))
+
+
+def _options(answers):
+    options = {"map": {}, "rename": {}, "ignore": []}
+    for flag, text in chain.from_iterable(answers):
         left, _, right = text.rpartition("=")
-        field = right.rpartition(".")[2]
-        if flag == "ignore" and roles[field] == {"none"}:
-            options["ignore"].append(text)
-        elif flag == "map" and (left in roles[field] or FLAGS.get(left) in meanings.get(field, {}).values()):
-            options["map"][left] = right
-        elif flag == "rename":
-            *where, word = left.split(":")
-            named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
-            if any(each.get(word) == right for each in named):
-                options["rename"][left] = right
+        options["ignore"].append(text) if flag == "--ignore" else options[flag[2:]].update({left: right})
     return options
+
+
+def _is_true(reading, flag, text):
+    roles = {path.rpartition(".")[2]: each for path, each in reading["fields"].items()}
+    meanings = {path.rpartition(".")[2]: each for path, each in reading["outcomes"].items()}
+    meanings |= {field: {"false": "mismatch"} for field, each in roles.items() if each.get("cas") == "result"}
+    left, _, right = text.rpartition("=")
+    field = right.rpartition(".")[2]
+    if flag == "--ignore":
+        return set(roles[field].values()) == {"none"}
+    if flag == "--map":
+        return left in roles[field].values() or FLAGS.get(left) in meanings.get(field, {}).values()
+    *where, word = left.split(":")
+    named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
+    return any(each.get(word) == right for each in named)
 
 
 def judge(twin):

@@ -22,7 +22,7 @@ from ..loading import interpreted
 from .engine import Alternative, reconsider
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from splitbrain.checkers.budget import Budget
     from splitbrain.checkers.result import CheckResult
@@ -68,7 +68,7 @@ def _other_readings(
         if OK in reread.history.status:
             words = listed([each.words for each in answers])
             yield Alternative(
-                _question(first, answers, log.questions, other.questions),
+                _question(first, answers, [*log.questions, *other.questions]),
                 [reread],
                 f"{words} ({choice.flags})" if choice.fields and first.valid is False else "",
                 combines_with=of_the_table,
@@ -101,41 +101,43 @@ def _one_for_each_function(question: Question) -> list[Answer]:
     return list(chosen.values())
 
 
-def _question(
-    result: CheckResult,
-    reversing: Sequence[Answer],
-    questions: Sequence[Question],
-    further: Sequence[Question],
-) -> str:
-    """Return the reason of a withheld verdict. Each of its sets of options leaves nothing open."""
-    words = listed([each.words for each in reversing])
-    other = Choice.of_all([*(each.choice for each in reversing), *(each.assumed for each in further)])
-    same = Choice.of_all(each.assumed for each in questions)
-    rest = {
-        each.assumed: each for each in (*questions, *further) if set(each.alternatives).isdisjoint(reversing)
-    }
-    more = f" {_open_fields(list(rest.values()), 'Also open')}" if rest else ""
-    instead = "".join(_further_answers(reversing, questions))
-    otherwise = "Otherwise" if instead else "If not"
-    answers = f"If that is so, use {other.flags}.{instead} {otherwise}, use {same.flags}."
+def _question(result: CheckResult, reversing: Sequence[Answer], questions: Sequence[Question]) -> str:
+    """Return the reason of a withheld verdict. `reversing` are the answers that would change it."""
+    words, advice = listed([each.words for each in reversing]), _advice(questions, reversing)
     if result.valid is True:
-        return f"The history shows no violation, but it may have one if {words}. {answers}{more}"
-    return f"The history has a violation, unless {words}. {answers}{more} As it was read: {result.reason}"
+        return f"The history shows no violation, but it may have one if {words}. {advice}"
+    return f"The history has a violation, unless {words}. {advice} As it was read: {result.reason}"
 
 
-def _further_answers(reversing: Sequence[Answer], questions: Sequence[Question]) -> Iterator[str]:
-    """Yield a sentence for each other answer to the questions asked, so that the true one is offered."""
-    for question in (each for each in questions if not set(each.alternatives).isdisjoint(reversing)):
-        assumed = [each.assumed for each in questions if each is not question]
-        for answer in (each for each in question.alternatives if each not in reversing):
-            yield f" If instead {answer.words}, use {Choice.of_all([answer.choice, *assumed]).flags}."
+def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
+    """Offer every answer to each question.
+
+    An answer's options say nothing of another field. Otherwise a user who knows one field would confirm our
+    guess of the other, and could get a wrong verdict.
+    """
+    offered: dict[Choice, dict[Choice, str]] = {}
+    for question in questions:
+        offered.setdefault(question.assumed, {}).update(
+            (answer.choice, answer.words) for answer in question.alternatives
+        )
+    if len(offered) == len(reversing) == 1:
+        [(assumed, answers)], named = offered.items(), reversing[0].choice
+        others = {choice: f"instead {words}" for choice, words in answers.items() if choice != named}
+        return _answers({named: "that is so", **others}, assumed)
+    each_question = (_answers(answers, assumed) for assumed, answers in offered.items())
+    return " ".join(["Give all the options that apply.", *each_question])
 
 
-def _open_fields(questions: Sequence[Question], lead: str = "Open") -> str:
+def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> str:
+    sentences = [f"If {condition}, use {choice.flags}." for choice, condition in conditions.items()]
+    return " ".join([*sentences, f"{'Otherwise' if sentences[1:] else 'If not'}, use {assumed.flags}."])
+
+
+def _open_fields(questions: Sequence[Question]) -> str:
     answers = [
         " or ".join(f"{one.words} ({one.choice.flags})" for one in each.alternatives) for each in questions
     ]
-    return f"{lead}: whether {listed(answers)}."
+    return f"Open: whether {listed(answers)}."
 
 
 def _name_unread(history: History) -> list[str]:
