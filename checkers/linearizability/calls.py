@@ -157,8 +157,7 @@ class Calls(NamedTuple):
         return most
 
 
-@dataclass(frozen=True, slots=True)
-class Normalised:
+class Normalised(NamedTuple):
     """A history in columns: the kinds, and the calls of each key in the order in which keys first appear.
 
     A key whose object falls into parts has an entry for each of them.
@@ -278,7 +277,7 @@ def _drop_fails(  # noqa: PLR0917 - a kernel takes positional arguments
     return count
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(eq=False, repr=False)
 class _Described(Sequence[Call]):
     """The call of each kind, built on demand from the kind's first operation."""
 
@@ -469,7 +468,7 @@ class KindTable:
 
 
 def _fits(history: History, budget: Budget | None) -> str:
-    from ..models.guess import fitting  # noqa: PLC0415 - it loads every model
+    from ..models.guess import fitting  # noqa: PLC0415 - only for this message
 
     try:
         fits = fitting(history, budget)

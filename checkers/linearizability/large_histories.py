@@ -7,7 +7,6 @@ handful of calls in a million.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import zeros
@@ -62,7 +61,7 @@ def short_witness(
             if not isinstance(decided.outcome, Refutation):
                 return None
         place = {call: place for place, call in enumerate(members)}
-        among_them = replace(refutation, core=tuple(place[call] for call in refutation.core))
+        among_them = refutation._replace(core=tuple(place[call] for call in refutation.core))
         return Reduction(chosen, columns.kinds, model, initial, budget, work=work).reduce(
             among_them, algorithm
         )

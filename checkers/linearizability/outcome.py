@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
@@ -12,8 +11,7 @@ if TYPE_CHECKING:
     from .fast.transactions_by_key import View
 
 
-@dataclass(frozen=True, slots=True)
-class Linearization:
+class Linearization(NamedTuple):
     """An order of calls (indices within the key): every completed one, and crashed ones that took effect."""
 
     order: Sequence[int]
@@ -34,8 +32,7 @@ class Known(NamedTuple):
     state: Any
 
 
-@dataclass(frozen=True, slots=True)
-class Cut:
+class Cut(NamedTuple):
     """The end of the configuration graph: the walk reached no state in which `stuck` could have returned.
 
     `states` are the possible states just before, and `open` the calls running then. `passed` are the earlier
@@ -59,8 +56,7 @@ class Within(NamedTuple):
     end: int
 
 
-@dataclass(frozen=True, slots=True)
-class Refutation:
+class Refutation(NamedTuple):
     """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
 
     `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "zones", "cas-chain",
@@ -80,7 +76,7 @@ class Refutation:
 
     rule: str
     core: Sequence[int]
-    cut: Cut | None = field(default=None)
+    cut: Cut | None = None
     prices: Mapping[int, int] | None = None
     cost: int = 0
     elements: Sequence[Any] | None = None
@@ -89,8 +85,7 @@ class Refutation:
     argument: Any = None
 
 
-@dataclass(frozen=True, slots=True)
-class Undecided:
+class Undecided(NamedTuple):
     """The algorithm doesn't apply, or it gave up, for the given `reason`.
 
     `ended` means that the overall time or memory budget is spent, so no other algorithm can run.

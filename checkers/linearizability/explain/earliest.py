@@ -8,7 +8,6 @@ shortest.
 from __future__ import annotations
 
 from bisect import bisect_right
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..calls import FOREVER, Calls, Kinds
@@ -70,4 +69,4 @@ def _renumbered(refutation: Refutation, members: list[int]) -> Refutation:
     cut = refutation.cut
     if cut is not None:
         cut = Cut(members[cut.stuck], cut.states, [members[call] for call in cut.open])
-    return replace(refutation, core=[members[call] for call in refutation.core], cut=cut)
+    return refutation._replace(core=[members[call] for call in refutation.core], cut=cut)

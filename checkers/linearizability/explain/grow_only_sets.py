@@ -16,7 +16,6 @@ and stale if a read misses it but a later one contains it again.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
 from ...budget import Budget, Watch
@@ -112,7 +111,7 @@ class GrowOnlySets(DataType):
         if refutation.rule not in RULES:
             return None
         if refutation.rule == "lost" and _comes_back(names, refutation):
-            refutation = replace(refutation, rule="stale")
+            refutation = refutation._replace(rule="stale")
         headline, *sentences = _words(names.operations, refutation)
         if refutation.rule in ("named-twice", "never-added"):
             headline += _also_lost(names, refutation.core[0])

@@ -30,7 +30,6 @@ result is a *draft*: a witness without a refutation. Only the last draft is deci
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ...budget import Budget, with_grace
@@ -137,7 +136,7 @@ class Reduction:
         """Return the calls that a data type's own argument names. All others are left to the verifier."""
         members = sorted(refutation.core)
         numbers = {call: number for number, call in enumerate(members)}
-        own = replace(refutation, core=[numbers[call] for call in refutation.core])
+        own = refutation._replace(core=[numbers[call] for call in refutation.core])
         return Witness(
             (), members, self.everything, self.calls.restricted(members), self.kinds, own, algorithm, 0
         )

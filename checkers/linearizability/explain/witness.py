@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
@@ -147,7 +147,7 @@ class Completion:
         outcome = pricing.decide(witness.calls, kinds, self.model, initial, budget)
         if not isinstance(outcome, Refutation) or outcome.prices is None:
             return witness
-        return witness._replace(refutation=replace(refutation, prices=outcome.prices, cost=outcome.cost))
+        return witness._replace(refutation=refutation._replace(prices=outcome.prices, cost=outcome.cost))
 
     def _with_furthest(self, witness: Witness) -> Witness:
         """Add the furthest order of the members; a small witness without a cut is walked to find it."""
