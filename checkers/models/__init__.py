@@ -1,7 +1,7 @@
 """Sequential models: the behaviour of a correct object when operations come one at a time.
 
-Every model class of this package can be imported from here by name. Models are discovered automatically, so a
-new one needs no registration. They are loaded on demand: all of them would take a twentieth of a small check.
+Every model class of this package can be imported from here by name. `catalog.py` lists them, and each is
+loaded on first use.
 """
 
 from __future__ import annotations
@@ -19,11 +19,15 @@ from .base import (
     ModelMismatch,
     WorkloadModel,
 )
+from .catalog import ALL, NOT_SEQUENTIAL, SEQUENTIAL, with_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from .guess import choose, fitting
 
-    from .guess import BUILT_IN, WORKLOADS, choose, fitting
+    BUILT_IN: tuple[type[Model], ...]
+    """The sequential models, in the order in which they are guessed."""
+    WORKLOADS: tuple[type[WorkloadModel], ...]
+    """The models that are not sequential."""
 
 __all__ = [
     "BUILT_IN",
@@ -39,34 +43,15 @@ __all__ = [
     "fitting",
 ]
 
-_MOST_USED = ("register", "kv")
-"""The modules that are searched for a model before any other is loaded."""
-
 
 def built_in(name: str) -> type[Model] | None:
     """Return the built-in sequential model of this name, if there is one."""
-    return next((model for model in _candidates() if model.name == name), None)
+    return with_name(SEQUENTIAL, name)
 
 
 def is_built_in(kind: type) -> bool:
     """Return whether this is the class of a built-in sequential model."""
-    return any(kind is model for model in _candidates())
-
-
-def sequential_models_in(module: str) -> Iterator[type[Model]]:
-    """Yield the named sequential models that a module of this package defines."""
-    defining = import_module(f".{module}", __name__)
-    for value in vars(defining).values():
-        if isinstance(value, type) and issubclass(value, Model) and value.__module__ == defining.__name__:
-            is_public = vars(value).get("name") and not value.__name__.startswith("_")
-            if is_public and not issubclass(value, WorkloadModel):
-                yield value
-
-
-def _candidates() -> Iterator[type[Model]]:
-    for module in _MOST_USED:
-        yield from sequential_models_in(module)
-    yield from import_module(".guess", __name__).BUILT_IN
+    return any(entry.module == kind.__module__ and entry.load() is kind for entry in SEQUENTIAL)
 
 
 def __dir__() -> list[str]:
@@ -75,11 +60,12 @@ def __dir__() -> list[str]:
 
 
 def __getattr__(name: str) -> Any:
-    """Return what needs all models to be loaded: a name of `guess`, or a model by the name of its class."""
-    guess = import_module(".guess", __name__)
+    """Load a list of models, a function of `guess`, or a model by the name of its class."""
+    if name in ("BUILT_IN", "WORKLOADS"):
+        return tuple(entry.load() for entry in (SEQUENTIAL if name == "BUILT_IN" else NOT_SEQUENTIAL))
     if name in __all__:
-        return getattr(guess, name)
-    for model in (*guess.BUILT_IN, *guess.WORKLOADS):
-        if model.__name__ == name:
-            return model
+        return getattr(import_module(".guess", __name__), name)
+    for entry in ALL:
+        if entry.class_name == name:
+            return entry.load()
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

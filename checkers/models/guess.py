@@ -1,8 +1,7 @@
 """Guesses a history's built-in model from the names and shapes of its operations.
 
-The models are the classes in this package's modules. If several fit a history, the choice is the one whose
-`is_meant` recognises the values, else the one with the greatest `preference`, else the first in the order of
-modules and of classes within a module. So
+If several models fit a history, the choice is the one whose `is_meant` recognises the values, else the first
+in `catalog.py`. So
 
 - reads alone give a `cas-register`, unless they return lists (a `grow-set`) or objects (a `bank`);
 - an acquire that returned an integer gives a `fenced-lock`; otherwise the weakest lock, `mutex`, is chosen,
@@ -16,21 +15,16 @@ modules and of classes within a module. So
 
 from __future__ import annotations
 
-from importlib import import_module
 from itertools import compress, islice
-from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.histories.kafka import is_kafka
 
 from ..budget import Budget, Watch
 from ..values import show_name
-from . import sequential_models_in
 from .base import Call, Model, ModelMismatch
-from .jepsen_tests import JEPSEN_TESTS
+from .catalog import ALL, GUESSED, JEPSEN_TESTS, SEQUENTIAL, WEAKER, with_functions, with_name
 from .predicates import ClosedPredicate
-from .versioned_register import VersionedRegister
-from .workloads import WORKLOADS as BY_FUNCTIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -49,20 +43,6 @@ _OF_ELEMENTS = ("grow-set", "g-set", "broadcast")
 SAMPLED_OPERATIONS = 100
 """The number of leading operations that usually narrows the choice to one model."""
 JEPSEN_FORMATS = ("edn", "jepsen-log")
-WORKLOADS: tuple[type[WorkloadModel], ...] = (*BY_FUNCTIONS, ClosedPredicate, *JEPSEN_TESTS)
-"""The models that are not sequential."""
-
-
-def _built_in() -> tuple[type[Model], ...]:
-    """Return the sequential models in this folder, in the order in which they are guessed."""
-    modules = sorted(module.name for module in iter_modules(import_module(__package__).__path__))
-    named = (model for module in modules for model in sequential_models_in(module))
-    return tuple(sorted(named, key=lambda model: -model.preference))
-
-
-BUILT_IN = _built_in()
-GUESSED = tuple(model for model in BUILT_IN if model.preference >= 0)
-"""The models that can be guessed."""
 
 
 def choose(history: History, budget: Budget | None = None, *, sequential: bool = False) -> str:
@@ -84,12 +64,10 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
 
 def _by_functions(history: History, functions: set[str], watch: Watch, *, sequential: bool) -> str:
     """Return the most likely of the models that have these functions, or raise `ModelMismatch`."""
-    candidates = [model for model in GUESSED if functions <= set(model.functions)]
+    candidates = list(with_functions(GUESSED, functions))
     first = next((value for value in islice(history.values, SAMPLED_OPERATIONS) if value is not None), None)
-    if isinstance(first, list) and first[:1] == [None] and functions <= set(VersionedRegister.functions):
-        calls = [call for _, call in _calls(history, watch)]
-        if VersionedRegister.is_meant(calls):
-            return VersionedRegister.name
+    if isinstance(first, list) and first[:1] == [None] and _is_versioned(history, functions, watch):
+        return "versioned-register"
     workload = _workload(history, functions, watch, has_other=bool(candidates), sequential=sequential)
     if workload is not None:
         return workload
@@ -105,6 +83,14 @@ def _by_functions(history: History, functions: set[str], watch: Watch, *, sequen
     for model in (*(model for model in candidates if model.is_meant(calls)), *candidates):
         return model.name
     raise ModelMismatch(_none_fits(history, placed, watch))
+
+
+def _is_versioned(history: History, functions: set[str], watch: Watch) -> bool:
+    from .versioned_register import VersionedRegister  # noqa: PLC0415 - few histories have such values
+
+    return functions <= set(VersionedRegister.functions) and VersionedRegister.is_meant(
+        [call for _, call in _calls(history, watch)]
+    )
 
 
 def _by_values(history: History, functions: set[str], watch: Watch, *, sequential: bool) -> str | None:
@@ -128,7 +114,7 @@ def _by_values(history: History, functions: set[str], watch: Watch, *, sequentia
 
 def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | None:
     """Return the one of Jepsen's tests whose shapes the first operations of each function have."""
-    tests = [test for test in JEPSEN_TESTS if functions <= set(test.functions)]
+    tests = list(with_functions(JEPSEN_TESTS, functions))
     calls = []
     for name in functions if tests else ():
         own = compress(range(len(history)), map(history.functions.index(name).__eq__, history.f))
@@ -160,15 +146,13 @@ def _workload(
     `functions` are those that may have happened, and `has_other` is whether a sequential model has them.
     """
     stated = None if history.tested is None or sequential else history.tested.model
-    for model in (*WORKLOADS, *BUILT_IN):
-        if model.name == stated and _fits(model(), list(_calls(history, watch)), watch):
-            return stated
+    tested = with_name(ALL, stated)
+    if tested is not None and _fits(tested(), list(_calls(history, watch)), watch):
+        return stated
     named = set(history.functions)  # even failed broadcasts identify the workload
-    workloads = [
-        model for model in BY_FUNCTIONS if (named if has_other else functions) <= set(model.functions)
-    ]
+    workloads = list(with_functions(WEAKER, named if has_other else functions))
     is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
-    is_other = any(named <= set(model.functions) for model in GUESSED)
+    is_other = any(with_functions(GUESSED, named))
     if not workloads or (is_other and not is_marked and not is_kafka(history)):
         return None
     calls = list(_calls(history, watch))
@@ -221,7 +205,7 @@ def fitting(history: History, budget: Budget | None = None) -> list[str]:
     """
     watch = Watch(budget or Budget())
     calls = list(_calls(history, watch))
-    return [model.name for model in BUILT_IN if _fits(model(), calls, watch)]
+    return [entry.name for entry in SEQUENTIAL if _fits(entry.load()(), calls, watch)]
 
 
 def _calls(history: History, watch: Watch) -> Iterator[_Placed]:
@@ -240,14 +224,14 @@ def _fits(model: Model, calls: Sequence[_Placed], watch: Watch) -> bool:
 
 def _none_fits(history: History, calls: Sequence[_Placed], watch: Watch) -> str:
     """Describe the operation that ruled out the last models, and what it would fit."""
-    models: list[Model] = [model() for model in GUESSED]
+    models: list[Model] = [entry.load()() for entry in GUESSED]
     for index, call in watch.over(calls, "finding the operation that fits no model"):
         left = [model for model in models if model.complaint(call) is None]
         if left:
             models = left
             continue
         where, name = f"The operation at {history[index].place} fits no model", show_name(call.f)
-        alone = [model.name for model in (each() for each in BUILT_IN) if model.complaint(call) is None]
+        alone = [entry.name for entry in SEQUENTIAL if entry.load()().complaint(call) is None]
         if len(models) < len(GUESSED):
             before = ", ".join(model.name for model in models)
             hint = f"; by itself it would fit {', '.join(alone)}" if alone else ""

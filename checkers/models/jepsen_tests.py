@@ -214,16 +214,3 @@ class MonotonicReads(_JepsenTest):
         increments = [call for call in calls if call.f in ("inc", "add")]
         is_bare = all(each.value is None and not is_integer(each.result) for each in increments)
         return bool(increments) and is_bare and any(_results(calls, "read", "read-at"))
-
-
-JEPSEN_TESTS = (
-    G2,
-    SequentialWrites,
-    DirtyReads,
-    Comments,
-    StrongReads,
-    MonotonicRows,
-    MonotonicKeys,
-    MonotonicReads,
-)
-"""All of them. Of several that a history is meant for, the first is guessed."""

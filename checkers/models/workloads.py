@@ -228,20 +228,3 @@ class Leases(WorkloadModel):
             return f"needs true or false as its result, not {show(call.result)}"
         is_list = call.f == "leased-keys" and call.result is not None  # Go writes an empty list as null
         return super().complaint(call) or (list_complaint(call) if is_list else None)
-
-
-WORKLOADS: tuple[type[WorkloadModel], ...] = (
-    Echo,
-    UniqueIds,
-    GSet,
-    Broadcast,
-    GCounter,
-    PnCounter,
-    CounterBounds,
-    TotalQueue,
-    DrainedQueue,
-    Kafka,
-    Watches,
-    Leases,
-)
-"""All of them. Of several that fit a history, the first is guessed."""

@@ -11,6 +11,7 @@ from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, decid
 from splitbrain.checkers.linearizability.check import UNSET
 from splitbrain.checkers.models import built_in, is_built_in
 from splitbrain.checkers.models.base import Model, ModelError, ModelMismatch
+from splitbrain.checkers.models.catalog import SEQUENTIAL
 from splitbrain.checkers.values import show_name
 from splitbrain.histories.function_names import obstacle
 
@@ -72,14 +73,14 @@ def answering_for(model: Model) -> AbstractContextManager[None]:
 
 
 def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
-    from splitbrain.checkers.models.guess import BUILT_IN, choose  # noqa: PLC0415  it loads every model
+    from splitbrain.checkers.models.guess import choose  # noqa: PLC0415  not needed with --model
 
     # These options make sense only for a sequential model.
     sequential = options.states_initial or bool(options.stated(("consistency", "nil_reads", "method")))
     try:
         return choose(history, budget, sequential=sequential)
     except ModelMismatch as mismatch:
-        _refuse_misnamed(history, BUILT_IN, mismatch)
+        _refuse_misnamed(history, [entry.load() for entry in SEQUENTIAL], mismatch)
         from .interpretations.values import are_numbers_text  # noqa: PLC0415  only for this message
 
         if are_numbers_text(history):

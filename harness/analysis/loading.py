@@ -134,15 +134,13 @@ def _names(options: CheckOptions) -> Names:
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
     """Return the function names of each built-in model that the history may be about."""
     from splitbrain.checkers import models  # noqa: PLC0415  keeps --help fast
+    from splitbrain.checkers.models.catalog import SEQUENTIAL  # noqa: PLC0415  as above
 
     own = options.own_model
     if own is not None:
         is_built_in = models.is_built_in(own if isinstance(own, type) else type(own))
         return [own.functions] if is_built_in else []
-    if options.model is None:
-        return [each.functions for each in models.BUILT_IN]
-    named = models.built_in(options.model)
-    return [] if named is None else [named.functions]
+    return [entry.functions for entry in SEQUENTIAL if options.model in (None, entry.name)]
 
 
 def _refuse_missing_keys(history: History) -> None:

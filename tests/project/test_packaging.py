@@ -67,7 +67,7 @@ def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
     assert ("splitbrain.checkers.linearizability.explain.minimize" in modules) is (verdict == "invalid")
 
 
-@pytest.mark.parametrize(("options", "most"), [([], 128), (["--model", "cas-register"], 111)])
+@pytest.mark.parametrize(("options", "most"), [([], 114), (["--model", "cas-register"], 112)])
 def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(options, most, tmp_path):
     file = tmp_path / "register.jsonl"
     calls = [("write", value % 3, value % 3) for value in range(500)] + [("read", None, 499 % 3)]
@@ -89,6 +89,7 @@ def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_rea
     }
     assert not [name for name in ours if ".explain" in name or ".verifier" in name]
     assert ("checkers.models.guess" in ours) is not bool(options)
+    assert not ours & {"checkers.models.bank", "checkers.models.queues", "checkers.models.workloads"}
     assert len(ours) <= most, sorted(ours)
 
 
