@@ -59,7 +59,7 @@ UNTESTED = "No operation completed with ok, so nothing was tested."
 UNCONFIRMED = "The witness is too large for the verifier to confirm this at once."
 OVERRULED = "The inferred dependencies wrongly refuted the history. Please report this bug."
 SOLVER_MISSING = (
-    "Some values were overwritten before anything read them, so a SAT solver must find the order of writes: "
+    "Transactions wrote keys that they had not read, so a SAT solver must find the order of writes: "
     "install the extra `solver`, or pip install python-sat."
 )
 

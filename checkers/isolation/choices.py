@@ -2,7 +2,8 @@
 
 Each forbidden cycle excludes one combination of ordered pairs of writes: a clause. Unit propagation settles
 most pairs. A SAT solver (python-sat, the extra `solver`) handles the remaining clauses. It returns an
-assignment, or an unsatisfiable core that becomes the proof.
+assignment, or an unsatisfiable core that becomes the proof. Without the solver, a few pairs are tried both
+ways, which decides small histories.
 """
 
 from __future__ import annotations
@@ -17,10 +18,12 @@ Pair = tuple[int, int]
 Reason = TypeVar("Reason")
 MAX_PRUNED_COMBINATIONS = 30
 """A core of more clauses is not minimized."""
+MAX_GUESSES = 200
+"""How many orders of pairs are tried without a solver."""
 
 
 class SolverMissingError(Exception):
-    """Unit propagation left clauses open, and python-sat is not installed."""
+    """The clauses need more than `MAX_GUESSES`, and python-sat is not installed."""
 
 
 class NoOrderError(Exception, Generic[Reason]):
@@ -29,6 +32,14 @@ class NoOrderError(Exception, Generic[Reason]):
     def __init__(self, reasons: Collection[Reason]) -> None:
         super().__init__()
         self.reasons = reasons
+
+
+class _ConflictError(Exception):
+    """These clauses can't all be satisfied under the guesses so far."""
+
+    def __init__(self, clauses: frozenset[int]) -> None:
+        super().__init__()
+        self.clauses = clauses
 
 
 class Choices(Generic[Reason]):
@@ -54,11 +65,17 @@ class Choices(Generic[Reason]):
 
         Raises:
             NoOrderError: the clauses are unsatisfiable.
-            SolverMissingError: propagation does not decide them, and there is no solver.
+            SolverMissingError: they are too hard, and there is no solver.
         """
+        try:
+            self._propagate()
+            return self._solve() if any(self._left()) else self._certain
+        except _ConflictError as conflict:
+            raise NoOrderError(self._fewest(sorted(conflict.clauses))) from None
+
+    def _propagate(self) -> None:
         while any(self._conclude(number) for number in range(len(self._excluded))):
             pass
-        return self._solve() if any(self._left()) else self._certain
 
     def _conclude(self, number: int) -> bool:
         """Propagate one clause, and tell whether it forced a new pair."""
@@ -68,7 +85,7 @@ class Choices(Generic[Reason]):
             return False
         why = frozenset({number}).union(*(self._certain.get(pair, ()) for pair in pairs))
         if not unknown:
-            raise NoOrderError(self._fewest(sorted(why)))
+            raise _ConflictError(why)
         self._certain[_opposite(unknown[0])] = why
         return True
 
@@ -89,11 +106,29 @@ class Choices(Generic[Reason]):
             if not any(_opposite(pair) in self._certain for pair in pairs):
                 yield pairs
 
+    def _backtrack(self, guesses: Iterator[int]) -> Collection[Pair]:
+        """Try both orders of an open pair, and so on, while `guesses` lasts."""
+        self._propagate()
+        pair = next((pair for pairs in self._left() for pair in pairs if pair not in self._certain), None)
+        if pair is None:
+            return self._certain
+        core = frozenset[int]()
+        for order in (_opposite(pair), pair):
+            if next(guesses, None) is None:
+                raise SolverMissingError
+            guessed = self.copy()
+            guessed._certain[order] = frozenset()  # noqa: SLF001  a copy of this object
+            try:
+                return guessed._backtrack(guesses)  # noqa: SLF001  as above
+            except _ConflictError as conflict:
+                core |= conflict.clauses
+        raise _ConflictError(core)
+
     def _solve(self) -> Collection[Pair]:
         try:
             from pysat.solvers import Solver  # noqa: PLC0415  an extra
-        except ImportError as error:
-            raise SolverMissingError from error
+        except ImportError:
+            return self._backtrack(iter(range(MAX_GUESSES)))
         numbers: dict[Pair, int] = {}
 
         def literal(pair: Pair) -> int:

@@ -1,11 +1,13 @@
 """Each anomaly of registers in its smallest form is named, and rules out its level and no weaker one."""
 
 import sys
+from itertools import product
+from random import Random
 
 import pytest
 
 from splitbrain.checkers.isolation.check import check_isolation
-from splitbrain.checkers.isolation.choices import Choices, SolverMissingError
+from splitbrain.checkers.isolation.choices import MAX_GUESSES, Choices, NoOrderError, SolverMissingError
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.models import RwRegister
 from splitbrain.histories import build_history
@@ -109,11 +111,45 @@ def test_what_each_order_of_writes_would_lead_to_is_told():
     assert all(sentence.startswith("If ") for sentence in violation.evidence["explanation"])
 
 
-def test_without_a_solver_combinations_of_orders_stay_open(monkeypatch):
+def test_without_a_solver_many_combinations_of_orders_stay_open(monkeypatch):
     choices = Choices()
     choices.exclude({(1, 2), (3, 4)}, "one")
     choices.exclude({(2, 1), (4, 3)}, "two")
     assert set(choices.decide()) in ({(1, 2), (4, 3)}, {(2, 1), (3, 4)})
     monkeypatch.setitem(sys.modules, "pysat.solvers", None)
+    assert set(choices.decide()) in ({(1, 2), (4, 3)}, {(2, 1), (3, 4)})
+    for write in range(5, 5 + MAX_GUESSES):
+        choices.exclude({(1, write), (3, write)}, "more")
     with pytest.raises(SolverMissingError):
         choices.decide()
+
+
+def test_without_a_solver_few_combinations_are_decided_as_by_trying_all(monkeypatch):
+    monkeypatch.setitem(sys.modules, "pysat.solvers", None)
+    both_ways = [((0, write), (write, 0)) for write in range(1, 6)]
+    refuted = 0
+    for random in map(Random, range(100)):
+        clauses = [
+            set(map(random.choice, random.sample(both_ways, random.choice((2, 3))))) for _ in range(16)
+        ]
+        choices = Choices()
+        for clause in clauses:
+            choices.exclude(clause, clause)
+        try:
+            chosen = set(choices.decide())
+        except NoOrderError as error:
+            core, refuted = error.reasons, refuted + 1
+        else:
+            assert not any(chosen.issuperset(ways) for ways in both_ways)
+            assert all(any(pair[::-1] in chosen for pair in clause) for clause in clauses)
+            continue
+        assert all(any(clause <= set(order) for clause in core) for order in product(*both_ways))
+    assert 20 < refuted < 80
+
+
+def test_write_skew_needs_no_solver(monkeypatch):
+    monkeypatch.setitem(sys.modules, "pysat.solvers", None)
+    history = at_once(
+        [["w", "x", 1], ["w", "y", 1]], [["r", "x", 1], ["w", "y", 2]], [["r", "y", 1], ["w", "x", 2]]
+    )
+    assert check_isolation(history, RwRegister, consistency="serializable").valid is False
