@@ -192,7 +192,7 @@ def run_with_copy(file: Path) -> Path | None:
 def _option_for(path: Path) -> str:
     """Return the option that allows a file. For a run's copy it allows the others too, which it may need."""
     run = run_with_copy(path)
-    return f"{OPTION} {path if run is None else shlex.quote(str(run / CODE))}"
+    return shlex.join([OPTION, str(path if run is None else run / CODE)])
 
 
 def _build_key(build: str) -> str:

@@ -314,6 +314,15 @@ def evil(tmp_path):
     return file, marker
 
 
+def test_the_option_that_a_refusal_advises_can_be_pasted(tmp_path, capsys):
+    file, plan = tmp_path / "my fault.py", tmp_path / "plan.json"
+    file.write_text("X = 1\n")
+    fault = {"id": "a", "fault": "./my fault.py:X", "at": 0.1, "for": 0.1}
+    plan.write_text(json.dumps({"version": 2, "seed": 1, "duration": 1, "faults": [fault]}))
+    assert main(["run", "kv", "--plan", str(plan), "--store", str(tmp_path / "store")]) == 64
+    assert f"add --allow '{file}'" in capsys.readouterr().err
+
+
 def test_a_plan_loads_no_file_that_its_user_did_not_name(evil, tmp_path, capsys):
     file, marker = evil
     plan = tmp_path / "plan.json"

@@ -115,7 +115,7 @@ def test_a_stored_run_starts_a_changed_program_only_once_it_is_allowed(here, tmp
     directory = begin(adapter(here) if kind == "toml" else f"{file}:Db", tmp_path / "store")
     assert repeat(directory).programs == (here / "server",)
     (here / "server").write_text("#!/bin/sh\n# changed\n")
-    with pytest.raises(UsageError, match=f"server, which {file.name} uses, has changed .* --allow {file}"):
+    with pytest.raises(UsageError, match=f"server, which {file.name} uses, has changed .* --allow '{file}'"):
         repeat(directory)
     assert (directory.path / "code" / "server").read_text() == FILES["server"]
     record = read_record(directory)
