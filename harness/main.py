@@ -107,6 +107,12 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
         return f"{said} (see {command_path} --help)", USAGE
     except (UsageError, UndecidedError, HarnessError) as error:
         return str(error), error.exit_code
+    except Exception as error:
+        from splitbrain.histories import HistoryError  # noqa: PLC0415  many commands read no history
+
+        if not isinstance(error, HistoryError):
+            raise
+        return str(error), USAGE
     _flush()
     return "", code if isinstance(code, int) else VALID
 

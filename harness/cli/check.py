@@ -90,7 +90,7 @@ def check(
         text, problem = shown_reading(_opened(files[0]), asked)
         click.echo(text)
         if problem is not None:
-            raise UsageError(str(problem)) from problem
+            raise problem
         return VALID
     if follows:
         from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
@@ -157,10 +157,7 @@ def _answer_together(
     if written.certificate is not None:
         raise UsageError("A certificate is about one file: leave out --certificate, or join the files first.")
     written.refuse_mistakes(batch.paths[:1])
-    try:
-        verdict = written.named_in(check_together(batch, asked, telling))
-    except HistoryError as error:
-        raise UsageError(str(error)) from error
+    verdict = written.named_in(check_together(batch, asked, telling))
     emit(show(verdict))
     write_files(written, verdict, batch.paths[0])
     return verdict.exit_code
