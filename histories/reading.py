@@ -99,7 +99,7 @@ def read_files(
 ) -> History:
     """Read several files as one history, like the logs of a directory that has one for each client."""
     gathered = _Gathered(f"{files[0]} and {len(files) - 1} other file{'s' * (len(files) > 2)}", names, files)
-    gathered.read_all(format, max_memory_mb)
+    gathered.read_all(format, max_memory_mb, is_whole=False)
     return gathered.history(keyed, data_types)
 
 
@@ -130,10 +130,12 @@ class _Gathered:
         self.format = ""
         self._is_unordered = False
 
-    def read_all(self, found: str, max_memory_mb: float | None, *, tolerate_torn: bool = False) -> None:
+    def read_all(
+        self, found: str, max_memory_mb: float | None, *, tolerate_torn: bool = False, is_whole: bool = True
+    ) -> None:
         with collection_paused():
             for file in self.files:
-                with Source(file, max_memory_mb) as source:
+                with Source(file, max_memory_mb, is_whole=is_whole and len(self.files) == 1) as source:
                     try:
                         self.format = detect(source) if found == "auto" else found
                         self.read(source)

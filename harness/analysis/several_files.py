@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from splitbrain.histories import HistoryError
@@ -11,11 +12,11 @@ from splitbrain.histories.history import NO_TIME
 
 from ..errors import UsageError
 from ..store.recognise import is_run
-from .loading import load, read_together, with_remembered
+from .loading import read_together, with_remembered
 from .pipeline import check_source
 
 if TYPE_CHECKING:
-    from pathlib import Path
+    from splitbrain.histories import History
 
     from ..verdict import Verdict
     from .batch import Batch
@@ -53,42 +54,57 @@ class OneRun:
         self._batch, self._options = batch, options
 
     def doubting(self, verdict: Verdict) -> Verdict:
-        """Return the verdict on one file, or an unknown one with the advice to check all together.
-
-        A violation stays unless the files are proved valid together.
-        """
-        if verdict.valid is True or verdict.error or self._whole is None:
-            return verdict
-        if verdict.valid is False and self._whole.valid is not True:
+        """Return the verdict on one file, or an unknown one with the advice to check all together."""
+        if verdict.error or not self._is_in_doubt(verdict):
             return verdict
         reason = (
-            "The files seem to hold one run, since their clients differ and their times overlap. One"
-            " alone may have read what another wrote: use --together. If they are separate runs, check"
+            "The files seem to hold one run, since they share no client and their times overlap. What one"
+            " has read may depend on what another wrote: use --together. If they are separate runs, check"
             " them one by one."
         )
         return replace(verdict, valid="unknown", reason=reason, checks=(), context=None)
 
+    def _is_in_doubt(self, verdict: Verdict) -> bool:
+        # Files with several clients each may be independent keys, as Jepsen stores them.
+        if verdict.valid is True and any(len(clients) > 1 for clients in self._clients):
+            return False
+        return self._whole is not None and (verdict.valid == "unknown" or verdict.valid != self._whole.valid)
+
     @cached_property
     def _whole(self) -> Verdict | None:
         """The verdict on all files together, if they look like one run."""
-        paths = self._batch.paths
-        if len(paths) > MAX_FILES or not all(path.is_file() for path in paths):
-            return None
-        if sum(path.stat().st_size for path in paths) > MAX_BYTES:
-            return None
         try:
-            return check_together(self._batch, self._options) if self._interleave(paths) else None
+            return check_together(self._batch, self._options) if self._clients else None
         except (HistoryError, UsageError):
             return None
 
-    def _interleave(self, paths: list[Path]) -> bool:
-        clients: set[object] = set()
+    @cached_property
+    def _clients(self) -> list[set[object]]:
+        """The clients of each file, if the files share none and their times overlap."""
+        paths = self._batch.paths
+        if len(paths) > MAX_FILES or not all(path.is_file() for path in paths):
+            return []
+        if sum(path.stat().st_size for path in paths) > MAX_BYTES:
+            return []
+        clients: list[set[object]] = []
         spans = []
         for path in paths:
-            history = load(path, with_remembered(path, self._options))
-            own = {history.clients.get(process, process) for process in history.process}
-            if not history or NO_TIME in history.time or not clients.isdisjoint(own):
-                return False
-            clients |= own
+            try:
+                history = read_together([path], with_remembered(path, self._options))
+            except (HistoryError, UsageError):
+                return []
+            own = _clients_of(history)
+            if not history or NO_TIME in history.time or not all(map(own.isdisjoint, clients)):
+                return []
+            clients.append(own)
             spans.append((min(history.time), max(*history.time, *history.end_time)))
-        return max(start for start, _ in spans) < min(end for _, end in spans)
+        return clients if max(start for start, _ in spans) < min(end for _, end in spans) else []
+
+
+def _clients_of(history: History) -> set[object]:
+    """Return the clients of a file. It is one client's if it names none, and its operations don't overlap."""
+    if history.log is not None and not history.log.reading.fields("client"):
+        answered = [each for each in history if each.status == "ok"]
+        if all(history.end_time[one.index] <= history.time[other.index] for one, other in pairwise(answered)):
+            return {history.source}
+    return {history.clients.get(process, process) for process in history.process}

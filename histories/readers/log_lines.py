@@ -7,8 +7,8 @@
 Lines without an object are skipped and counted. One that begins an object and can't be read is an error,
 since leaving it out would change the history.
 
-The date before an entry is ignored while it agrees with the order of the lines. If it goes back, as in the
-concatenated logs of several clients, it becomes the field `time` of entries that have no times of their own.
+The date before an entry becomes its field `time` if the entries have no times of their own, and the lines
+don't give their order: the history has further files, or the date goes back, as in concatenated logs.
 """
 
 from __future__ import annotations
@@ -55,16 +55,16 @@ def read_log_lines(source: Source) -> Iterator[Entry]:
             entries.append(entry)
             dates.append(logged[1].decode() if logged else None)
     except TornHistoryError:
-        yield from _dated(entries, dates)  # the caller may tolerate the last line
+        yield from _dated(entries, dates, source)  # the caller may tolerate the last line
         raise
-    yield from _dated(entries, dates)
+    yield from _dated(entries, dates, source)
 
 
-def _dated(entries: Sequence[Entry], dates: Sequence[str | None]) -> Sequence[Entry]:
+def _dated(entries: Sequence[Entry], dates: Sequence[str | None], source: Source) -> Sequence[Entry]:
     """Give each entry the logger's date, if that says more than the entries and their order do."""
     known = [date for date in dates if date is not None]
-    goes_back = len(known) == len(dates) and any(later < earlier for earlier, later in pairwise(known))
-    if goes_back and not any(_has_times(entry.fields) for entry in entries):
+    is_needed = not source.is_whole or any(later < earlier for earlier, later in pairwise(known))
+    if is_needed and len(known) == len(dates) and not any(_has_times(entry.fields) for entry in entries):
         for entry, date in zip(entries, known, strict=True):
             entry.fields["time"] = date
     return entries

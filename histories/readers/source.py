@@ -57,8 +57,12 @@ def check_memory(name: str, max_memory_mb: float | None, wanted: int = 0) -> Non
 class Source:
     """An open history file. Raises `HistoryError` where the file can't be opened or read as UTF-8."""
 
-    def __init__(self, path: str | os.PathLike[str], max_memory_mb: float | None = None) -> None:
+    def __init__(
+        self, path: str | os.PathLike[str], max_memory_mb: float | None = None, *, is_whole: bool = True
+    ) -> None:
         self._max_memory_mb = max_memory_mb
+        self.is_whole = is_whole
+        """False if the history has further files."""
         self.name = os.fspath(path)
         self.notes: list[str] = []
         self._newlines = 0
