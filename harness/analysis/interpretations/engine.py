@@ -118,6 +118,12 @@ def _share_of(budget: Budget, first: CheckResult) -> Budget:
     return Budget(seconds, budget.max_memory_mb, clock)
 
 
+def _blamed(result: CheckResult) -> int | None:
+    """Return the position of the last operation in a result's witness."""
+    operations = result.violations[0].evidence.get("operations", ())
+    return max((operation["position"] for operation in operations), default=None)
+
+
 class _Survivors:
     """Says what is left of a violation under the alternatives that did not explain it away."""
 
@@ -133,7 +139,7 @@ class _Survivors:
         if other.valid == "unknown":
             self._is_settled = True
             self.remark = f"It was not decided whether the history is valid if {assumption}."
-        elif other.violations and alternative.is_likelier:
+        elif other.violations and alternative.is_likelier and _blamed(other) != _blamed(self._first):
             # The certificate stays, since it proves the question as it was asked.
             self.result = replace(self._first, reason=other.reason, violations=other.violations)
             self._is_settled = True

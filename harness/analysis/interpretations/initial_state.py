@@ -189,8 +189,8 @@ class _Asked:
     def __init__(self, history: History) -> None:
         self._first: dict[Hashable, int] = {}
         self._repeats = False
-        for invoke, value in zip(history.invoke, history.values, strict=True):
-            if value is not None:
+        for invoke, f, value in zip(history.invoke, history.f, history.values, strict=True):
+            if value is not None and history.functions[f] not in _READS:
                 pair = isinstance(value, list) and len(value) == _PAIR
                 written = freeze(value[1] if pair else value)
                 self._repeats = self._repeats or written in self._first
