@@ -90,12 +90,14 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
         return {} if is_never_true or kind == "delete" else dict.fromkeys(no, "error")
     if own and (is_unused or (has_errors and not fails_silently)):
         return dict.fromkeys(no, own)
-    is_open = own and not fails_silently and any(call.function == function for call in unexplained)
+    if own is None and kind != "read" and vocabulary.COMMITTED.fits(path):
+        own = "fail"
+    is_open = (own == "fail" or not fails_silently) and any(call.function == function for call in unexplained)
     if own and is_open and not guess.stated_meaning(path, no[0], function):
         name = guess.table.short_name(path)
         spelling = f"{function}:{name}:{no[0]}"
         what = "found no value" if own == "absent" else "was refused"
-        said = f"a {function} with {name} {no[0] or 'missing'} {what}"
+        said = f"{vocabulary.with_article(function)} with {name} {no[0] or 'missing'} {what}"
         alternative = Alternative(said, Choice(words=((spelling, own),)))
         guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
     return dict.fromkeys(no, "error")

@@ -33,17 +33,19 @@ def guess_key(guess: Guess) -> None:
         if not _may_be_key(guess, path, reads, writes):
             continue
         keys = guess.reading.fields("key")
-        agreement, chance = _agreement(guess, path, reads)
-        if agreement < MIN_AGREEMENT and not KEY.fits(path):
-            continue
+        agrees, chance = _agreement(guess, path, reads)
         is_named = KEY_SPACE.fits(path) or (not keys and LIKE_KEY.fits(path))
+        # In a short log, the one read that is the violation is a large share.
+        is_contradicted = sum(agrees) < MIN_AGREEMENT * len(agrees) and agrees.count(False) > 1
+        if is_contradicted and not KEY.fits(path):
+            continue
         is_asked = not keys and vocabulary.side(path) == "request" and chance < 1
         if is_named or is_asked or (not keys and chance < MAX_CHANCE and not _follows_client(guess, path)):
             guess.assign([path], "key")
             guess.remarks += (
                 [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
             )
-            if agreement < 1 and chance >= MAX_CHANCE and not KEY.fits(path):
+            if not all(agrees) and chance >= MAX_CHANCE and not KEY.fits(path):
                 guess.questions.append(_whether_it_is_no_key(guess, path, keys))
         else:
             name = guess.table.short_name(path)
@@ -78,8 +80,8 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence
     return len(different) > 1 and not set(read).isdisjoint(written) and not is_other
 
 
-def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[float, float]:
-    """Return the share of read values that were written with the same value of a field, and its chance."""
+def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[list[bool], float]:
+    """Return whether each read value was written with the same value of a field, and the chance of that."""
     reading, column = guess.reading, guess.table.column(path)
     keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
     places: dict[Any, set[Any]] = defaultdict(set)
@@ -95,7 +97,7 @@ def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[float, f
             if found := places.get((key, value)):
                 agrees.append(column[call.request] in found)
                 chances[key, value] = sum(shares[key][each] for each in found) / shares[key].total()
-    return (sum(agrees) / len(agrees) if agrees else 1.0), prod(chances.values())
+    return agrees, prod(chances.values())
 
 
 def _values_of(guess: Guess, role: str, call: Call) -> Collection[Any]:

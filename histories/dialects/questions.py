@@ -6,6 +6,10 @@ that come from the field's name and shape. Every call that is seen or missed (`e
 them by how much likelier that is under the other reading. So a field whose groups behave alike casts no
 doubt, however it is called.
 
+The effects can't tell in two cases. If a system applies the writes that it refuses, they look successful, so
+a field that has the shape of a status is always asked about. And the reads of a counter show no single
+addition, so the checker is left to try each group of those.
+
 Fair odds make a `Question`. Only whether a cas matched, and whether a read found a value, is ever taken
 without asking. Writes that vanish whenever a field has some value may well be the bug.
 """
@@ -36,6 +40,8 @@ MAX_WORDS = 6
 """A field with more different words is data, unless most records lack it."""
 MIN_NUMBERED = 4
 """Fewer records may have the codes 0, 1 and 2 in that order by chance."""
+MIN_READS = 2
+"""The word of a single read says nothing about a field."""
 BROKEN = 0.1
 """How often a broken system is taken to lose a successful write, or to apply a refused one."""
 NAMED_ODDS, RARE_ODDS, ODDS = 5.0, 0.2, 0.05
@@ -156,12 +162,45 @@ class _Weighing:
             alternatives += [
                 _alternative(guess, path, word, meaning, own[word]) for _, word, meaning in likely
             ]
+            offered = {each.choice for each in alternatives}
+            alternatives += [
+                each for each in self._without_effects(path, kind, groups) if each.choice not in offered
+            ]
         if alternatives:
             assumed = Choice(ignored=(guess.table.short_name(path),))
             if guess.reading.roles.get(path):  # --ignore would take that role away
                 harmless = {spelling: "ok" for each in alternatives for spelling, _ in each.choice.words}
                 assumed = Choice(words=tuple(harmless.items()))
             guess.questions.append(Question(path, assumed, tuple(alternatives)))
+
+    def _without_effects(self, path: str, kind: str, groups: Groups) -> Iterator[Alternative]:
+        """Yield the readings of a field for which the effects of its calls are no evidence."""
+        if kind == "read" or "fail" in self._told:
+            return
+        own, success = groups[kind], self._word_of_success(groups)
+        for word, calls in own.items():
+            if success is not None:
+                is_open = word != success
+            else:
+                is_open = len(own) > 1 and word not in groups.get("read", {}) and self._add_to_counter(calls)
+            for meaning in ("mismatch" if kind == "cas" else "fail", "info") if is_open else ():
+                alternative = _alternative(self._guess, path, word, meaning, calls)
+                yield alternative if success is not None else alternative._replace(only_excuses=True)
+
+    def _word_of_success(self, groups: Groups) -> str | None:
+        """Return the word that all reads with a value share with some writes, as in a status."""
+        reads = groups.get("read", {})
+        answered = [word for word, calls in reads.items() if any(map(self._found_value, calls))]
+        if len(answered) != 1 or answered[0] in ("", ANY, *NO) or len(reads[answered[0]]) < MIN_READS:
+            return None
+        names_node = vocabulary.NODE_ROLE.fits(answered[0])
+        return answered[0] if answered[0] in groups.get("write", {}) and not names_node else None
+
+    def _add_to_counter(self, calls: Sequence[Call]) -> bool:
+        results = (self._guess.value_of("result", read) for read in self._guess.of_kind("read"))
+        return all(vocabulary.kind_of(call.function) == "add" for call in calls) and any(
+            type(result) is int for result in results
+        )
 
     def _readings(self, path: str, kind: str, groups: Groups) -> Iterator[tuple[float, str, str]]:
         """Yield the logarithm of the odds that a word has a meaning, with both."""
@@ -289,7 +328,8 @@ def _alternative(guess: Guess, path: str, word: str, meaning: str, calls: Sequen
     choice = Choice(words=tuple((f"{function}:{name}:{word}", meaning) for function in functions))
     if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):
         choice = Choice(fields=(("applied", name),))
-    return Alternative(f"a {' or '.join(functions)} {having} {what}", choice, only_excuses=meaning == "info")
+    subject = vocabulary.with_article(" or ".join(functions))
+    return Alternative(f"{subject} {having} {what}", choice, only_excuses=meaning == "info")
 
 
 def _ask_for_token(guess: Guess, function: str, calls: Sequence[Call]) -> None:

@@ -32,6 +32,10 @@ def last_name(path: str) -> str:
     return path.rpartition(".")[2]
 
 
+def with_article(function: str) -> str:
+    return f"{'an' if function.lower().startswith(tuple('aeiou')) else 'a'} {function}"
+
+
 def _set(words: str) -> frozenset[str]:
     return frozenset(words.split())
 
@@ -123,6 +127,8 @@ FLAGS = {
     "refused": _hint("", "rejected refused aborted conflict"),
 }
 """The kinds of flags, by what `true` says."""
+COMMITTED = _hint("", "committed")
+"""A flag of success whose `false` may well mean that nothing happened, and not only that no answer came."""
 COUNT = _hint("n count", "rows rowcount affected modified matched changed updated")
 BOOKKEEPING = _hint(
     "by via id level logger caller",
@@ -131,6 +137,7 @@ BOOKKEEPING = _hint(
     " duration elapsed took",
 )
 """Fields that say who answered and how fast. A fault of one node is a violation, and no other reading."""
+NODE_ROLE = _hint("", "leader follower primary secondary master replica standby")
 ADDRESS = re.compile(r"(?i)(n|s|node|server|srv|host|replica|peer)[-_ ]?\d+|.*:\d{2,5}/?|\d+(\.\d+){3}")
 """What the names of nodes look like."""
 

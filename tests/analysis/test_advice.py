@@ -69,6 +69,79 @@ def test_the_files_of_one_run_are_checked_together(check, last, alone, together)
     assert check(writer, reader, options="--together")[0] == together
 
 
+def test_files_that_pass_only_alone_are_no_pass(check):
+    writer = whole({"op": "write", "value": 1}, {"op": "read", "value": 1}, {"op": "read", "value": 2})
+    writer += whole({"op": "write", "value": 2, "start": 16, "end": 17})
+    other = whole({"client": 1, "op": "write", "value": 3, "start": 6, "end": 7})
+    other += whole({"client": 1, "op": "read", "value": 3, "start": 8, "end": 9})
+    assert [check(writer)[0], check(other)[0], check(writer, other, options="--together")[0]] == [0, 0, 1]
+    code, said = check(writer, other)
+    assert (code, "--together" in said) == (2, True)
+
+
+def table_without_client(_client, calls):
+    return "op,value,start,end\n" + "".join(f"{op},{value},{at},{at + 1}\n" for at, op, value in calls)
+
+
+def dated_by_the_logger(client, calls):
+    return "".join(
+        f"2026-03-01 10:00:{at + late:02} INFO client={client} op={op} value={value} event={event}\n"
+        for at, op, value in calls
+        for late, event in enumerate(("start", "end"))
+    )
+
+
+@pytest.mark.parametrize("written", [table_without_client, dated_by_the_logger])
+@pytest.mark.parametrize(("last", "together"), [(2, 0), (1, 1)])
+def test_a_file_for_each_client_needs_no_field_for_the_client_or_the_time(check, written, last, together):
+    files = written(0, [(1, "put", 1), (9, "get", last)]), written(1, [(3, "get", 1), (6, "put", 2)])
+    code, said = check(*files, name="log.txt")
+    assert (code, "--together" in said) == (2, True)
+    assert check(*files, options="--together", name="log.txt")[0] == together
+
+
+@pytest.mark.parametrize("is_applied", [False, True])
+@pytest.mark.parametrize(
+    ("write", "read", "correct", "broken"),
+    [("put", "get", 1, 4), ("add", "read", 1, 5), ("add", "read", [1], [1, 4]), ("push", "peek", 1, 4)],
+)
+@pytest.mark.parametrize(("field", "yes", "no"), [("fate", "took", "shed"), ("committed", True, False)])
+def test_a_refusal_in_unknown_words_gets_the_right_verdict_or_a_question_with_the_true_answer(
+    check, field, yes, no, write, read, correct, broken, is_applied
+):
+    calls = [
+        (write, 1, yes),
+        (read, correct, yes),
+        (write, 4, no),
+        (read, broken if is_applied else correct, yes),
+    ]
+    log = whole(*({"op": op, "key": "a", "value": value, field: word} for op, value, word in calls))
+    code, said = check(log)
+    if code == 2:
+        code, said = check(log, options=re.search(r"use (--rename \S+=fail)", said)[1])
+    assert code == is_applied, said
+
+
+def test_a_field_that_only_additions_have_may_excuse_a_counter(check):
+    adds = [{"op": "add", "value": 1, "fate": "took"}, {"op": "add", "value": 4, "fate": "shed"}]
+    code, said = check(whole(*adds, {"op": "read", "value": 1}))
+    assert (code, "--rename add:fate:shed=fail" in said) == (2, True)
+    logs = [whole(*adds, {"op": "read", "value": read}) for read in (5, 3)]
+    assert [check(log, options="--initial 0")[0] for log in logs] == [0, 1]
+
+
+def test_a_read_of_another_tenants_value_does_not_disprove_the_key(check):
+    calls = [("put", "t", 1), ("put", "u", 2), ("get", "u", 2), ("get", "t", 2)]
+    log = whole(*({"op": op, "tenant": tenant, "key": "a", "value": value} for op, tenant, value in calls))
+    code, said = check(log)
+    assert (code, "--map key=key+tenant" in said) == (2, True)
+
+
+def test_no_initial_value_is_assumed_that_would_not_explain_the_read(check):
+    code, said = check(events(("write", 1), ("read", None, 4)))
+    assert (code, "The initial value is 4" in said) == (1, False)
+
+
 def test_files_with_the_same_clients_are_separate_runs(check):
     stale = whole({"op": "write", "value": 1}, {"op": "write", "value": 2}, {"op": "read", "value": 1})
     code, said = check(stale, stale)
@@ -78,6 +151,12 @@ def test_files_with_the_same_clients_are_separate_runs(check):
 def test_a_log_that_is_refused_shows_its_reading_and_why(check):
     code, said = check('{"a": 1, "b": 2}\n', options="--show-reading")
     assert (code, "[fields]" in said, "no field was recognised" in said) == (64, True, True)
+
+
+@pytest.mark.parametrize("text", ["", '{"op": "put"}\n{"op": \n{"op": "get"}\n'])
+def test_a_file_that_has_no_reading_gets_one_sentence(check, text):
+    code, said = check(text, options="--show-reading")
+    assert (code, "Traceback" in said) == (64, False)
 
 
 @pytest.mark.parametrize(("read", "code"), [(3, 0), (7, 1)])

@@ -90,15 +90,17 @@ def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterato
                 if len(together) > 1 and together not in seen:
                     seen.append(together)
                     yield together
-        # One field may say something else for each function.
-        yield from (_one_for_each_function(each) for each in questions if len(each.alternatives) > 1)
+        # One field may say something else for each function and word.
+        for answers in (each.alternatives for each in questions if len(each.alternatives) > 1):
+            likeliest = {_subject(each): each for each in reversed(answers)}
+            yield [each for each in answers if each in likeliest.values()]
+            if len(lenient := [each for each in answers if each.only_excuses]) > 1:
+                yield list({_subject(each): each for each in lenient}.values())
 
 
-def _one_for_each_function(question: Question) -> list[Answer]:
-    chosen: dict[object, Answer] = {}
-    for each in question.alternatives:
-        chosen.setdefault((each.choice.fields, *(spelling for spelling, _ in each.choice.words)), each)
-    return list(chosen.values())
+def _subject(answer: Answer) -> object:
+    """Return what an answer gives a meaning to. Answers with one subject exclude each other."""
+    return answer.choice.fields, *(spelling for spelling, _ in answer.choice.words)
 
 
 def _question(result: CheckResult, reversing: Sequence[Answer], questions: Sequence[Question]) -> str:
@@ -120,7 +122,10 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
         offered.setdefault(question.assumed, {}).update(
             (answer.choice, answer.words) for answer in question.alternatives
         )
-    if len(offered) == len(reversing) == 1:
+    words_asked = {
+        _subject(each) for question in questions for each in question.alternatives if each.choice.words
+    }
+    if len(offered) == len(reversing) == 1 and len(words_asked) <= 1:  # the answers exclude each other
         [(assumed, answers)], named = offered.items(), reversing[0].choice
         others = {choice: f"instead {words}" for choice, words in answers.items() if choice != named}
         return _answers({named: "that is so", **others}, assumed)
