@@ -13,12 +13,14 @@ from __future__ import annotations
 import argparse
 import inspect
 import os
+import re
 import signal
 import sys
 import time
 import traceback
 from contextlib import nullcontext
 from importlib import import_module
+from itertools import takewhile
 from pathlib import Path
 from pkgutil import walk_packages
 from random import Random
@@ -35,6 +37,8 @@ if TYPE_CHECKING:
     from types import FunctionType
 
 TESTS = Path(__file__).parents[1] / "tests" / "checkers"
+NEEDS_COMPILING = re.compile("compiled|greedy_search_finds_most")
+"""The tests that compare compiled code with its source, or that take minutes without it."""
 SLOWDOWN = 3
 """A mutant counts as killed if its tests take so many times the processor time of the unchanged code."""
 
@@ -66,6 +70,13 @@ AREAS = {
 }
 
 
+class WithoutCompiledCode:
+    """Leaves out the tests that need compiled code. `-k` would also match the names of whole files."""
+
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
+        items[:] = [item for item in items if not NEEDS_COMPILING.search(item.name.partition("[")[0])]
+
+
 def functions_of(area: Area) -> Iterator[FunctionType]:
     """Yield the functions and methods that the modules of an area define."""
     package = import_module(f"splitbrain.checkers.{area.package}")
@@ -90,10 +101,11 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
                 os.dup2(output.fileno(), stream.fileno())
             options = ["-x", "-p", "no:cacheprovider", "-m", "not slow and not nightly"]
             options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
-            # Compiled code would run in place of the mutant. A test of compiling has nothing to compare then.
-            options += ["-k", "not compiled"]
+            # Compiled code would run in place of the mutant.
             with uncompiled(), nullcontext() if mutant is None else mutant.applied():
-                code = pytest.main([*options, *(str(TESTS / each) for each in area.tests)])
+                code = pytest.main(
+                    [*options, *(str(TESTS / each) for each in area.tests)], [WithoutCompiledCode()]
+                )
         except Exception:  # noqa: BLE001 - the child must not return into its parent's loop
             traceback.print_exc()
         finally:
@@ -103,24 +115,28 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
     return status == 0, usage.ru_utime + usage.ru_stime
 
 
-def measure(name: str, sample: int, seed: int) -> None:
-    area = AREAS[name]
+def rank(mutant: Mutant, seed: int) -> float:
+    """Return a mutant's place in the draw. It depends on no other function, so commits can be compared."""
+    return Random(f"{seed} {mutant.function.__module__} {mutant.method} {mutant.number}").random()
+
+
+def measure(name: str, sample: int, seed: int, minutes: float) -> None:
+    area, deadline = AREAS[name], time.monotonic() + 60 * minutes
     mutants = mutants_in(set(functions_of(area)))
-    drawn = Random(seed).sample(mutants, min(sample, len(mutants)))
-    killed = 0
+    drawn = sorted(mutants, key=lambda each: rank(each, seed))[:sample]
+    killed = tried = 0
     with TemporaryFile("w+") as output:
         is_sound, seconds = passes(area, None, 0, output)
         if not is_sound:
             output.seek(0)
             raise RuntimeError(f"the tests of {name} fail without a mutant:\n{output.read()}")
-        for mutant in drawn:
+        for mutant in takewhile(lambda _: time.monotonic() < deadline, drawn):
+            tried += 1
             if passes(area, mutant, SLOWDOWN * seconds, output)[0]:
                 print(f"survived: {Path(mutant.file).name}:{mutant.line} {mutant.description}", flush=True)
             else:
                 killed += 1
-    print(
-        f"{name}: {killed} of {len(drawn)} killed, drawn from {len(mutants):,} with seed {seed}", flush=True
-    )
+    print(f"{name}: {killed} of {tried} killed, drawn from {len(mutants):,} with seed {seed}", flush=True)
 
 
 if __name__ == "__main__":
@@ -128,8 +144,9 @@ if __name__ == "__main__":
     parser.add_argument("areas", nargs="*", metavar="AREA", help=f"any of {', '.join(AREAS)}; all by default")
     parser.add_argument("--sample", type=int, default=100, help="mutants for each area")
     parser.add_argument("--seed", type=int, default=int(time.time()) // 86_400, help="another one each day")
+    parser.add_argument("--minutes", type=float, default=18, help="then an area begins no further mutant")
     arguments = parser.parse_args()
     if unknown := set(arguments.areas) - AREAS.keys():
         parser.error(f"there is no area {min(unknown)}")
     for each in arguments.areas or AREAS:
-        measure(each, arguments.sample, arguments.seed)
+        measure(each, arguments.sample, arguments.seed, arguments.minutes)
