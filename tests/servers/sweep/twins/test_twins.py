@@ -79,9 +79,15 @@ def sweep(twin, folder):
 
 
 @pytest.fixture(scope="module")
-def unknown():
-    """The twins whose verdict was UNKNOWN, with the reason."""
-    return {}
+def unknown(request, tmp_path_factory):
+    """A folder with a file for each twin whose verdict was UNKNOWN.
+
+    A part of the night has too few twins to reach the bound, so all parts share the night's folder.
+    """
+    record = request.config.getoption("--record-passed")
+    folder = (record.parent if record else tmp_path_factory.getbasetemp()) / "unknown-twins"
+    folder.mkdir(exist_ok=True)
+    return folder
 
 
 @pytest.mark.nightly
@@ -89,8 +95,9 @@ def unknown():
 def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
     verdict = sweep(twin, tmp_path)
     if verdict["valid"] == "unknown":
-        unknown[str(twin)] = verdict["reason"]
-        assert len(unknown) <= MOST_UNKNOWN, unknown
+        (unknown / str(twin)).write_text(verdict["reason"])
+        reasons = {file.name: file.read_text() for file in unknown.iterdir()}
+        assert len(reasons) <= MOST_UNKNOWN, reasons
     else:
         assert verdict["valid"] is not twin.has_bug, verdict["reason"]
 
