@@ -80,8 +80,10 @@ test-all: $(VENV)/compiled
 test-push: $(VENV)/installed
 	$(BIN)/pytest -m 'every_push or not nightly' --part=$(or $(PART),1/64) -n $(WORKERS) --dist worksteal $(TESTS)
 
-nightly: $(VENV)/installed
+# The environment is made with Debian's Python. Servers run as other users, who can't read one in root's home.
+nightly:
 	.ci/install nightly
+	. .ci/environment && $(MAKE) $(VENV)/installed
 	$(PIP) 'splitbrain[docs,nightly]'
 	$(if $(TESTS),. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS),.ci/night $(PART))
 
