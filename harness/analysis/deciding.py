@@ -88,6 +88,7 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
         else:
             advice = (
                 "Name one of `splitbrain models` with --model, or a model of your own as ./file.py:Class."
+                " If only an operation's name differs from a model's, use --rename YOURS=OURS."
             )
         raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
 

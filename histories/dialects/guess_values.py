@@ -126,11 +126,8 @@ def _guess_conditions(guess: Guess) -> None:
 def _name_what_is_missing(guess: Guess) -> None:
     for function, calls in guess.calls.items():
         kind, named = vocabulary.kind_of(function), value_fields(guess, function)
-        if (
-            kind in ("write", "insert", "cas")
-            and not guess.reading.fields("argument", function)
-            and not named
-        ):
+        needs_value = kind in ("write", "insert", "cas") or (kind == "add" and _reads_lists(guess))
+        if needs_value and not guess.reading.fields("argument", function) and not named:
             said = "no field was recognised as the value: use --map value=FIELD"
         elif kind == "cas" and function != PUT_IF_ABSENT and _lacks_expected(guess, function):
             said = f"no field was recognised as the value that a {function} expects: use --map expected=FIELD"
@@ -140,6 +137,14 @@ def _name_what_is_missing(guess: Guess) -> None:
         else:
             continue
         guess.problems += [(calls[0].request, said)] if said else []
+
+
+def _reads_lists(guess: Guess) -> bool:
+    """Return whether the additions go to a built-in set. Those of a counter may have no argument."""
+    results = (guess.value_of("result", read) for read in guess.of_kind("read"))
+    return bool(guess.known_functions) and any(
+        isinstance(result, list) and result and not isinstance(result[0], list | dict) for result in results
+    )
 
 
 def _lacks_expected(guess: Guess, function: str) -> bool:

@@ -2,6 +2,7 @@
 
     {"Input": {"Op": "put", "Key": "x"}}    Input.Op is "put", and Input.Key is "x"
     {"op": {"Put": {"key": "x"}}}           an enum of Rust: op is "Put", and op.key is "x"
+    {"result": "Ok(Some(1))"}               a printed result of Rust: result.Ok is 1
     {"args": ["x", 1]}                      args.0 is "x", and args.1 is 1
     {"url": "http://n1/kv/x?q=1"}           url.path is "/kv/x"
 
@@ -30,6 +31,7 @@ FEW_WORDS = 40
 """A field with more different words names no function, event or status."""
 URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})
 URL = re.compile(r"(?:\w+://[^/]*)?(/[^?#]*)")
+RUST_RESULT = re.compile(r"(?P<variant>Ok|Err)\((?:Some\((?P<some>.+)\)|(?P<plain>.+))\)")
 FLAG_WORDS = {"true": "true", "yes": "true", "t": "true", "false": "false", "no": "false", "f": "false"}
 """Texts that may be flags, as psql and people write them."""
 
@@ -54,9 +56,10 @@ class Record(NamedTuple):
 
 
 def _open(members: Mapping[Any, Any], prefix: str, fields: dict[str, Any], depth: int = 0) -> None:
-    for name, value in members.items():
+    for name, member in members.items():
         path = f"{prefix}{name}"
-        fields[path] = value
+        is_printed = type(member) is str and member[-1:] == ")" and vocabulary.RESULT.exactly(path)
+        fields[path] = value = _result_of_rust(member) if is_printed else member
         if isinstance(value, dict) and depth < MAX_DEPTH and len(value) <= MAX_MEMBERS:
             inner = value
             if len(value) == 1 and vocabulary.is_tag(str(name), str(tag := next(iter(value)))):
@@ -68,6 +71,18 @@ def _open(members: Mapping[Any, Any], prefix: str, fields: dict[str, Any], depth
             fields[f"{path}.path"] = url[1]  # the host says which node was asked
         elif type(value) is list and vocabulary.holds_arguments(str(name)) and _are_arguments(value):
             _open(dict(enumerate(value)), f"{path}.", fields, depth + 1)
+
+
+def _result_of_rust(text: str) -> Any:
+    """Return a `Result` that Rust has printed as it would be in JSON. Any other text stays as it is."""
+    found = RUST_RESULT.fullmatch(text)
+    if found is None:
+        return text
+    inner = found["some"] or found["plain"]
+    try:
+        return {found["variant"]: None if inner in ("None", "()") else json.loads(inner)}
+    except (ValueError, RecursionError):
+        return {found["variant"]: inner}
 
 
 def _are_arguments(values: list[Any]) -> bool:
