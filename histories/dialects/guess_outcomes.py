@@ -37,6 +37,7 @@ def guess_outcomes(guess: Guess) -> None:
     for path in _read_results(guess):
         _read_for_other_functions(guess, path)
     _read_flags_of_comparisons(guess)
+    _read_errors_among_values(guess)
     flags = _flags(guess)
     # The option names the one field of errors, but a file may leave a further one open.
     errors = guess.reading.fields("error")
@@ -52,6 +53,7 @@ def guess_outcomes(guess: Guess) -> None:
         read_count(guess, path)
     for path in [path for path in guess.reading.outcomes if path not in guess.stated]:
         _distrust(guess, path)
+        _ask_of_refusals(guess, path)
     _read_renamed(guess)
 
 
@@ -118,9 +120,10 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
         words = Counter(filter(None, guess.table.words(path))) if is_named else guess.table.few_words(path)
         if not words:
             return False
-        meanings = {
-            word: guess.stated_meaning(path, word) or vocabulary.meaning_of_status(word) for word in words
-        }
+        meanings = {word: vocabulary.meaning_of_status(word) for word in words}
+        # An answer about one word of this field must not change how its other words are read.
+        if not _is_renamed(guess, path) or _is_flag(guess, path):
+            meanings = {word: guess.stated_meaning(path, word) or meanings[word] for word in words}
         if all(word.isdigit() for word in words) and not STATUS.fits(path):
             return words.keys() <= vocabulary.USUAL_HTTP and "200" in words and len(words) > 1
         # A node's state is no status, although "leader" is a word of errors.
@@ -134,19 +137,8 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
 
     stated = [] if guess.has_events else [path for path in guess.mapped.get("type", ()) if path not in flags]
     stated += [path for path in guess.reading.fields("outcome") if not _is_flag(guess, path)]
-    named = [path for path in _unused(guess) if _is_renamed(guess, path) and not _is_flag(guess, path)]
-    return list(
-        dict.fromkeys(
-            [
-                *stated,
-                *(
-                    path
-                    for path in _unused(guess)
-                    if path not in flags and path not in named and is_status(path)
-                ),
-            ]
-        )
-    )
+    found = [path for path in _unused(guess) if path not in flags and is_status(path)]
+    return list(dict.fromkeys([*stated, *found]))
 
 
 def _is_renamed(guess: Guess, path: str) -> bool:
@@ -298,12 +290,31 @@ def _read_flags_of_comparisons(guess: Guess) -> None:
     for function, calls in guess.calls.items():
         for path in guess.reading.fields("result", function) if vocabulary.kind_of(function) == "cas" else ():
             words = guess.words_of(path, calls).keys() - {""}
-            if not words <= {*NO, *YES}:
+            errors = sorted(words - {*NO, *YES})
+            if errors and (len(errors) == len(words) or not all(word[0].isalpha() for word in errors)):
                 continue
             spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
             if not spelled or spelled.isdisjoint(written_values(guess)):
-                for word in sorted(words):
+                for word in sorted(words.difference(errors)):
                     guess.mean(path, word, "mismatch" if word in NO else "ok", function)
+                unfamiliar = [word for word in errors if guess.reading.meaning(path, word, function) is None]
+                for word in unfamiliar:
+                    guess.mean(path, word, "error", function)
+                _ask_of_results(guess, path, function, unfamiliar)
+
+
+def _read_errors_among_values(guess: Guess) -> None:
+    """Take a read's result for an error if other functions fail with that word in the same field."""
+    for function, calls in guess.calls.items():
+        for path in (
+            guess.reading.fields("result", function) if vocabulary.kind_of(function) == "read" else ()
+        ):
+            for word, meanings in guess.reading.outcomes.get(path, {}).items():
+                is_error = (
+                    word[:1].isalpha() and word not in NO and set(meanings.values()) <= {*NO_OUTCOME, "fail"}
+                )
+                if is_error and not meanings.keys() & {function, ANY} and word in guess.words_of(path, calls):
+                    guess.mean(path, word, "error", function)
 
 
 def _result_word(word: str) -> str | None:
@@ -358,6 +369,27 @@ def _question(
     return Question(path, Choice(words=((spelling, "info"),)), tuple(others))
 
 
+def _ask_of_refusals(guess: Guess, path: str) -> None:
+    """Ask about errors that usually mean that nothing happened. After a client's own retry, they don't."""
+    name, changing = guess.table.short_name(path), [f for f in guess.calls if vocabulary.kind_of(f) != "read"]
+    refusals = [
+        word
+        for word in filter(vocabulary.REFUSAL.search, guess.reading.outcomes.get(path, ()))
+        if any(
+            guess.reading.meaning(path, word, function) == "error"
+            and not guess.stated_meaning(path, word, function)
+            for function in changing
+        )
+    ]
+    if 0 < len(refusals) <= MAX_QUESTIONS:
+        refused, unknown = (
+            Choice(words=tuple((f"{name}:{word}", meaning) for word in refusals))
+            for meaning in ("fail", "info")
+        )
+        said = f"operations with {name} {' or '.join(map(repr, refusals))} certainly did not happen"
+        guess.questions.append(Question(path, unknown, (Alternative(said, refused),)))
+
+
 def _says_absent_otherwise(guess: Guess) -> bool:
     return any(
         "absent" in each.values() for words in guess.reading.outcomes.values() for each in words.values()
@@ -406,4 +438,5 @@ def _read_renamed(guess: Guess) -> None:
                 guess.assign([] if is_outcome else [path], "outcome", function)
                 for word in guess.words_of(path, calls):
                     if guess.reading.meaning(path, word, function) is None:
-                        guess.mean(path, word, "ok", function)
+                        is_timeout = vocabulary.TIMEOUT.search(word) or _result_word(word) == "info"
+                        guess.mean(path, word, "info" if is_timeout else "ok", function)

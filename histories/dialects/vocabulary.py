@@ -70,7 +70,7 @@ def _moments(words: str, others: str, more: str) -> Hint:
 
 CLIENT = _hint(
     "process client clientid thread threadid worker session proc pid actor",
-    "process client thread worker session proc actor goroutine tid gid cid caller who",
+    "process client thread worker session proc actor goroutine tid gid cid conn caller who",
 )
 ID = _hint("requestid opid operationid id", "id uuid seq")
 EVENT = _hint("type event phase status state outcome kind", "type event phase stage kind msg message dir")
@@ -234,6 +234,8 @@ NO_ANSWER = re.compile(
     r"|crash|^unknown$|\b5\d\d\b"
 )
 """Errors that are about the connection or the cluster, and say nothing about the data."""
+REFUSAL = re.compile(r"(?i)^429$|connection.?refused")
+"""Errors that come before a server has looked at the request."""
 NO_VALUE = re.compile(
     r"(?i)(.*[:.=] ?)?(err|http)?[ _]?(404 ?)?"
     r"((key|value|item|object|entry|record|row|document)( \S+)?[ _]?)?"

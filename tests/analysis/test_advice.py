@@ -122,6 +122,56 @@ def test_a_refusal_in_unknown_words_gets_the_right_verdict_or_a_question_with_th
     assert code == is_applied, said
 
 
+@pytest.mark.parametrize(("field", "success"), [("status", "ok"), ("fate", "took")])
+def test_an_answer_about_one_word_leaves_timeouts_as_they_are(check, field, success):
+    calls = [("put", 1, success), ("put", 2, "throttled"), ("put", 3, "timeout"), ("get", 1, success)]
+    log = whole(*({"op": op, "value": value, field: word} for op, value, word in calls))
+    assert check(log, options=f"--rename {field}:throttled=fail")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("field", "success", "refusal"), [("status", 200, 429), ("err", "", "connection refused")]
+)
+def test_a_write_that_was_probably_refused_and_is_read_gets_a_question(check, field, success, refusal):
+    def log(read):
+        calls = [("put", 1, success), ("put", 2, refusal), ("get", read, success)]
+        return whole(*({"op": op, "value": value, field: word} for op, value, word in calls))
+
+    code, said = check(log(2))
+    answers = re.findall(r"use (--rename .*?)\. ", said)
+    assert [check(log(1))[0], code, *(check(log(2), options=each)[0] for each in answers)] == [0, 2, 1, 0]
+
+
+@pytest.mark.parametrize(("read", "code"), [(9, 0), (8, 1)])
+def test_gos_duration_beside_a_date_is_in_nanoseconds(check, read, code):
+    calls = [*(("put", value) for value in range(1, 10)), ("get", read)]
+    rows = (f"0,{op},{value},2026-05-04T10:00:0{at}Z,2331000\n" for at, (op, value) in enumerate(calls))
+    assert check("Client,Op,Value,Start,Elapsed\n" + "".join(rows), name="log.csv")[0] == code
+
+
+@pytest.mark.parametrize(("read", "code"), [("Ok(Some(2))", 0), ("Ok(Some(1))", 0), ("Ok(None)", 1)])
+def test_rusts_printed_results_are_read(check, read, code):
+    puts = outcome("put", 1, "Ok(())"), outcome("put", 2, "Err(Timeout)")
+    assert (
+        check(whole(puts[0], outcome("get", None, "Ok(Some(1))"), puts[1], outcome("get", None, read)))[0]
+        == code
+    )
+
+
+@pytest.mark.parametrize(("second", "code"), [(0, 0), (1, 1)])
+def test_replies_may_mix_flags_values_and_errors(check, second, code):
+    calls = [("SETNX", 5, 1), ("SETNX", 6, "LOADING"), ("GET", None, "LOADING"), ("SETNX", 7, second)]
+    log = whole(*(outcome(*call) for call in calls), outcome("GET", None, 5))
+    assert check(log)[0] in (code, 2)
+    assert check(log, options="--rename result:LOADING=fail")[0] == code
+
+
+def test_additions_to_a_set_need_their_elements(check):
+    log = whole({"op": "add", "member": 1}, {"op": "read", "result": [1]})
+    code, said = check(log)
+    assert (code, "--map value=" in said, check(log, options="--map value=member")[0]) == (64, True, 0)
+
+
 def test_a_field_that_only_additions_have_may_excuse_a_counter(check):
     adds = [{"op": "add", "value": 1, "fate": "took"}, {"op": "add", "value": 4, "fate": "shed"}]
     code, said = check(whole(*adds, {"op": "read", "value": 1}))

@@ -71,6 +71,21 @@ def test_the_answer_about_one_field_settles_no_other_field(tmp_path):
     ]
 
 
+@pytest.mark.parametrize("seeds", SEEDS[:2])
+def test_confirming_the_meaning_of_one_word_changes_nothing(seeds, tmp_path):
+    confirmed = 0
+    for twin in (write_twin(seed, tmp_path) for seed in seeds):
+        if shown_reading(twin.log, CheckOptions())[1] is not None:
+            continue
+        guessed = splitbrain.load_history(twin.log)
+        for path, words in guessed.log.reading.outcomes.items():
+            for word in (word for word, meanings in words.items() if meanings.keys() == {"*"}):
+                rename = {f"{path}:{word}": words[word]["*"]}
+                assert list(splitbrain.load_history(twin.log, rename=rename)) == list(guessed), (twin, rename)
+                confirmed += 1
+    assert confirmed > len(seeds)
+
+
 @pytest.mark.parametrize("seeds", SEEDS)
 def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
     for seed in seeds:
