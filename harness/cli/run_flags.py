@@ -53,7 +53,7 @@ def run_flag(name: str, text: str = "") -> Callable[[F], F]:
 
 
 def _flags(names: list[str]) -> Callable[[Callable[..., int]], Callable[..., int]]:
-    """Return a decorator for some flags. A command gets those that are short for settings as `settings`."""
+    """Return a decorator that adds these flags. A flag that stands for a setting is passed in `settings`."""
 
     def decorate(command: Callable[..., int]) -> Callable[..., int]:
         @wraps(command)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 OPTION = "--name"
 SILENCE_SECONDS = 8.0
-"""A run beats once a second, but may first have to give up on an endpoint or two."""
+"""A run writes its heartbeat once a second, but may first have to give up on an endpoint or two."""
 SAMPLE_SECONDS = 0.05
 NAMES_SHOWN = 3
 

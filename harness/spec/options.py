@@ -342,7 +342,7 @@ def flag_of(name: str) -> str:
 
 
 def with_settings(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return some options with those that are short for settings moved into `settings`. Raises UsageError."""
+    """Return the options, with each shorthand for a setting moved into `settings`. Raises UsageError."""
     short = [name for name, option in OPTIONS.items() if option.is_setting]
     words = [
         word for name in short if options.get(name) not in (None, ()) for word in _words(name, options[name])

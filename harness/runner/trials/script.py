@@ -35,7 +35,7 @@ class Ordered:
 class Script(Generator):
     """Yields the operations that are ordered. Unlike other generators, it changes in place.
 
-    `listener` hears of each of them, as if it had yielded it: a workload may keep books that way.
+    `listener` is told of each operation as if it had yielded it, so that a workload can track its state.
     """
 
     def __init__(self, listener: Generator) -> None:
