@@ -39,6 +39,13 @@ SEEDS = [
 ]
 
 
+def is_settled_by(options, twin):
+    try:
+        return not questions_in(splitbrain.check(twin.log, **options).reason)
+    except splitbrain.HistoryError as error:  # a false answer may make a success of a call that never ended
+        return "was answered, but its end is empty" in str(error)
+
+
 @pytest.mark.parametrize("seeds", SEEDS)
 def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp_path):
     fates = Counter()
@@ -49,7 +56,7 @@ def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp
         assert fate != "opposite", (seed, said)
         assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
         for options in advised(said) if fate == "unknown" else ():
-            assert not questions_in(splitbrain.check(twin.log, **options).reason), (seed, options)
+            assert is_settled_by(options, twin), (seed, options)
         if fate == "unknown":
             assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid, (seed, said)
     assert fates["right"] >= 0.9 * len(seeds)

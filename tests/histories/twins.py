@@ -357,7 +357,7 @@ def _is_true(reading, flag, text):
     meanings = {path.rpartition(".")[2]: each for path, each in reading["outcomes"].items()}
     meanings |= {field: {"false": "mismatch"} for field, each in roles.items() if each.get("cas") == "result"}
     left, _, right = text.rpartition("=")
-    field = right.rpartition(".")[2]
+    field = re.split(r"[.+]", right)[-1]  # of a key, the part that is asked about
     if flag == "--ignore":
         return set(roles[field].values()) == {"none"}
     if flag == "--map":
