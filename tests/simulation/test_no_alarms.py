@@ -9,6 +9,9 @@ from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits
 from splitbrain.support.workers import cores
 
+SEEDS_AT_ONCE = 1_000
+"""All seeds of the slowest system take an hour, which no part of the night has."""
+
 
 def run(system, first, seeds):
     return explore(
@@ -31,7 +34,8 @@ def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds)
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("system", names("systems"))
-def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system, scaled):
-    campaign = run(system, 1_000_000, scaled(10_000))
+@pytest.mark.parametrize("first", range(1_000_000, 1_010_000, SEEDS_AT_ONCE))
+def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system, first, scaled):
+    campaign = run(system, first, scaled(SEEDS_AT_ONCE))
     assert campaign.findings == []
     assert campaign.unrepeated == {}
