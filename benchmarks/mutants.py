@@ -99,6 +99,7 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
             signal.setitimer(signal.ITIMER_PROF, limit)  # its signal ends the process
             for stream in (sys.stdout, sys.stderr):
                 os.dup2(output.fileno(), stream.fileno())
+            os.environ.pop("SPLITBRAIN_REQUIRE", None)  # some tests skip without compiled code
             options = ["-x", "-p", "no:cacheprovider", "-m", "not slow and not nightly"]
             options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
             # Compiled code would run in place of the mutant.
