@@ -47,6 +47,8 @@ OPERATIONS = 100_000
 MAX_CPU_SECONDS = 120
 ALONE = "alone"
 VERDICTS = {0: "VALID", 1: "INVALID", 2: "UNKNOWN", 64: "refused"}
+QUADRATIC = ("comments", "monotonic-rows")
+"""Each read lists all rows, so `--models` gives these a tenth of the operations."""
 FRESH = "fresh"
 """A folder with a copy of the installed package, which is also the home folder of the check."""
 
@@ -321,7 +323,8 @@ def compare_models(asked: argparse.Namespace, directory: Path) -> bool:
     for model, percent, store in product(STORES, (0, 2), ("correct", "broken")):
         if not re.search(asked.only, f"{model} {percent} {store}"):
             continue
-        files = [f"model_{model}_{size}_{percent}_{store}.jsonl" for size in sizes]
+        fewer = 10 if model in QUADRATIC else 1
+        files = [f"model_{model}_{size // fewer}_{percent}_{store}.jsonl" for size in sizes]
         for file in files:
             make(file, directory)
         small, large = (least([OURS, "check", "--model", model, file]) for file in files)
