@@ -108,9 +108,12 @@ def _state_of_the_test(_state_of_the_session, request):
 
 @pytest.fixture
 def scaled(request):
-    """Return a function that applies `--share` to a nightly test's number of random cases."""
+    """Return a function that applies `--share` to a nightly test's number of random cases.
+
+    A test that asserts what its cases have covered names the `least` number that it needs.
+    """
     share = request.config.getoption("--share") if request.node.get_closest_marker("nightly") else 1
-    return lambda cases: math.ceil(share * cases)
+    return lambda cases, least=1: max(least, math.ceil(share * cases))
 
 
 @pytest.fixture

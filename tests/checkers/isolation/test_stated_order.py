@@ -77,8 +77,7 @@ def test_nothing_can_be_assumed_of_lists():
     ("assume", "versions"), [("sequential-keys", False), ("linearizable-keys", False), (None, True)]
 )
 def test_every_level_agrees_with_the_oracle(assume, versions, count, scaled):
-    count = max(100, scaled(count))  # fewer don't break each level five times
-    compare(range(count), lists=False, assume=assume, versions=versions, least=5)
+    compare(range(scaled(count, least=100)), lists=False, assume=assume, versions=versions, least=5)
 
 
 def test_a_search_that_ignores_versions_passes_no_history_that_has_them():

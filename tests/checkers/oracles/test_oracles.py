@@ -121,7 +121,7 @@ def compare(model, seeds):
 @pytest.mark.parametrize("count", COUNTS)
 @pytest.mark.parametrize("model", ORACLES)
 def test_the_checker_and_the_verifier_agree_with_the_oracle(model, count, scaled):
-    print(compare(model, range(scaled(count))))  # noqa: T201 - the counts of a sweep, shown with -s
+    print(compare(model, range(scaled(count, least=800))))  # noqa: T201 - the counts, shown with -s
 
 
 def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
