@@ -1,6 +1,6 @@
 """What `make test` costs a newcomer, in turn with an earlier commit. It needs root, for `.ci/bare`.
 
-python benchmarks/cost_of_tests.py [--against 5575604]
+python benchmarks/cost_of_tests.py [--against 6fd40c3]
 """
 
 import argparse
@@ -34,7 +34,7 @@ def cost(revision: str) -> dict[str, tuple[float, float]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--against", default="5575604")
+    parser.add_argument("--against", default="6fd40c3")
     against = parser.parse_args().against
     ours, theirs = cost("HEAD"), cost(against)
     for phase in ours:
