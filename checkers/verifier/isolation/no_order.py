@@ -4,9 +4,10 @@ All orders are tried. The level defines which earlier transactions are visible t
 read from up to all of them. Each read must return the newest visible version.
 
 This refutes the whole history, because a level that holds for a history holds for every subset of its
-transactions: restrict the commit order and the visibility. A read counts only if its writer is in the subset.
-A transaction that timed out counts only if a read proves that it committed, which no read does at read
-uncommitted.
+transactions: restrict the commit order and the visibility. A read of a register counts only if its writer is
+in the subset. A read of a list always shows which appends its transaction did not see, and any read in the
+history shows the order of the subset's appends. A transaction that timed out counts only if a read proves
+that it committed, which no read does at read uncommitted.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from .records import BASE_LEVELS, SESSION, TIME, elements_of, held_at_first, nam
 from .stated import Stated
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Mapping, Sequence
+    from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 
     from splitbrain.histories.history import History
 
@@ -63,6 +64,8 @@ class Part:
         self.writes = [{step.register for step in each.steps if step.kind != "read"} for each in about]
         self.behind = [0] * len(about)
         """By transaction: those that must commit before it."""
+        self.missed = [0] * len(about)
+        """By transaction: those with an append that one of its reads lacks."""
         # Causality includes the order of sessions, also where the level's name doesn't say so.
         order = max(level.order, SESSION) if level.rank == CAUSAL else level.order
         self.earlier = [
@@ -137,7 +140,7 @@ class Part:
         if self.rank >= CAUSAL:
             for other in placed:
                 seen |= sees[other] if seen >> other & 1 else 0
-        return seen if self._explains(reads, placed, seen) else None
+        return seen if self._explains(each, placed, seen) else None
 
     def _snapshot(self, each: int, placed: Sequence[int]) -> int | None:
         """Return the earliest snapshot that explains the reads and has all conflicting writers, or None."""
@@ -146,13 +149,15 @@ class Part:
             1 << other for other in placed if self.writes[other] & self.writes[each]
         )
         for end in range(len(placed) + 1):
-            if needed & ~seen == 0 and self._explains(self.reads[each], placed, seen):
+            if needed & ~seen == 0 and self._explains(each, placed, seen):
                 return seen
             seen |= 1 << placed[end] if end < len(placed) else 0
         return None
 
-    def _explains(self, reads: Sequence[Read], placed: Sequence[int], seen: int) -> bool:
-        return all(self._newest(read.register, placed, seen) == read.writer for read in reads)
+    def _explains(self, each: int, placed: Sequence[int], seen: int) -> bool:
+        return not seen & self.missed[each] and all(
+            self._newest(read.register, placed, seen) == read.writer for read in self.reads[each]
+        )
 
     def _newest(self, register: Hashable, placed: Sequence[int], seen: int) -> int:
         """Return the last writer of an object among the visible transactions."""
@@ -184,8 +189,10 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
     part, stated = Part(about, level, budget), Stated(certificate)
     reason = f"no order explains {plural(len(about), 'transaction')}"
     try:
-        trace = _trace_lists if claim.model == "list-append" else _trace_registers
-        trace(part, writers, lambda register: held_at_first(claim, register))
+        if claim.model == "list-append":
+            _trace_lists(part, writers, records.values())
+        else:
+            _trace_registers(part, writers, lambda register: held_at_first(claim, register))
         part.follow(stated)
         if part.has_order():
             raise RejectedError(
@@ -278,34 +285,47 @@ def _writer(record: Record, step: Transition, writers: Writers, initial: Hashabl
     raise UnexplainedError(record, step, why)
 
 
-def _trace_lists(part: Part, writers: Writers, initial: Callable[[Any], Hashable]) -> None:
-    """Record the writer of each read's last foreign element, and the order of appends that reads show."""
-    del initial
+def _trace_lists(part: Part, writers: Writers, records: Iterable[Record]) -> None:
+    """Record the order of appends that all reads show, and what each read in the subset saw and missed."""
     if part.rank == UNCOMMITTED:
         raise RejectedError("At read uncommitted, a violation on lists is proved by an `anomaly`.")
     number = {record.position: each for each, record in enumerate(part.about)}
-    for each, record in enumerate(part.about):
+    appenders = _sole_appenders(part, writers)
+    for record in records:
+        reader = number.get(record.position)
         for place, step in enumerate(record.steps if record.complete is not None else ()):
-            if step.kind != "read":
+            if step.kind != "read" or step.register not in appenders:
                 continue
-            held = elements_of(step)
-            who = [
-                [other for other in writers.get((step.register, element), ()) if not other.failed]
-                for element in held
-            ]
-            by = [number.get(some[0].position) if len(some) == 1 else None for some in who]
-            known = [writer for writer in by if writer is not None]
-            for one, other in pairwise(known):
-                part.behind[other] |= 1 << one if one != other else 0
-            # An element that a read lacks is newer than all that it has.
-            for late, other_record in enumerate(part.about):
-                if any(
-                    one.kind == "push" and one.register == step.register and one.left not in held
-                    for one in other_record.steps
-                ):
-                    part.behind[late] |= sum(1 << one for one in set(known) if one != late)
-            while by and by[-1] == each:
+            held, appender = elements_of(step), appenders[step.register]
+            by = [appender.get(element) for element in held]
+            missed = {appender[element] for element in appender.keys() - held}
+            _order_appends(part, [writer for writer in by if writer is not None], missed)
+            if reader is None:
+                continue
+            part.missed[reader] |= sum(1 << each for each in missed)
+            while by and by[-1] == reader:
                 by.pop()
             writer = by[-1] if by else INITIAL
             if writer is not None:
-                part.found(each, Read(place, step.register, writer))
+                part.found(reader, Read(place, step.register, writer))
+
+
+def _sole_appenders(part: Part, writers: Writers) -> dict[Hashable, dict[Hashable, int]]:
+    """Return, by list and element, the transaction of the subset that alone can have appended it."""
+    appenders: dict[Hashable, dict[Hashable, int]] = {}
+    for each, record in enumerate(part.about):
+        for step in record.steps:
+            if step.kind != "read":
+                of_list = appenders.setdefault(step.register, {})
+                if sum(not other.failed for other in writers[step.register, step.left]) == 1:
+                    of_list[step.left] = each
+    return appenders
+
+
+def _order_appends(part: Part, found: Sequence[int], missed: Iterable[int]) -> None:
+    """Order writers as one read lists them. An element that it lacks is newer than all that it has."""
+    for one, other in pairwise(found):
+        part.behind[other] |= 1 << one if one != other else 0
+    older = sum(1 << each for each in set(found))
+    for late in missed:
+        part.behind[late] |= older & ~(1 << late)

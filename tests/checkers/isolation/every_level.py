@@ -31,14 +31,14 @@ DEFINED = {
 """The levels whose names differ from those of the oracle."""
 
 
-def compare(seeds, *, lists, least=0, assume=None, versions=False):
+def compare(seeds, *, lists, least=0, assume=None, versions=False, draw=lines_of):
     """Compare every level on the histories of some seeds; each has to hold and to fail so often at least.
 
     Returns how often each did.
     """
     told, model = Counter(), ListAppend if lists else RwRegister
     for seed in seeds:
-        lines = lines_of(seed, lists=lists)
+        lines = draw(seed, lists=lists)
         history = build_history(with_versions(lines, seed) if versions else lines, keyed="no")
         if OK not in history.status:
             continue  # nothing was tested
@@ -66,8 +66,10 @@ def _refuse_false_proofs(seed, history, results):
     """Offer the verifier a refutation of a stronger level for each of the strongest levels that hold."""
     proof = next((each.certificate for each in results.values() if each.valid is False), None)
     held = [level for level, each in results.items() if each.valid]
+    every = list(history.invoke)
+    subsets = (every, [each for each in every if each != every[seed % len(every)]])
     for level in set(held).difference(*(implied(each) - {each} for each in held)) if proof else ():
-        for false in (proof, {**proof, "kind": "no-order", "transactions": list(history.invoke)}):
+        for false in (proof, *({**proof, "kind": "no-order", "transactions": some} for some in subsets)):
             assert not verify({**false, "consistency": level}, history).holds, (
                 f"seed {seed}, {level}: {false}"
             )

@@ -47,6 +47,32 @@ def lines_of(seed, *, lists):
     return _interleaved(transactions)
 
 
+def with_unread_writes(seed, *, lists):
+    """Return the lines of a store that reads from old snapshots, and lets writers of one key overlap.
+
+    One key is never read. A proof must then try the orders of its writes, and names only some transactions.
+    """
+    random = Random(f"unread {seed}")
+    states, transactions, elements = [dict.fromkeys(KEYS, ())], [], iter(range(1, 100))
+    spread = random.choice((1.0, 4.0, 9.0))
+    for number in range(MOST):
+        snapshot, state, asked, told = random.choice(states[-3:]), dict(states[-1]), [], []
+        for key in random.sample(KEYS, random.randint(2, 3)):
+            if key != KEYS[0] and random.random() < 0.55:
+                asked.append(["r", key, None])
+                told.append(["r", key, _found(list(snapshot[key]), lists)])
+            else:
+                action = ["append" if lists else "w", key, next(elements)]
+                state[key] += (action[2],)
+                asked.append(action)
+                told.append(action)
+        states.append(state)
+        ends = random.choices(("ok", "info"), (9, 1))[0]
+        begin, end = number - spread * random.random(), number + spread * random.random()
+        transactions.append((begin, end, ends, asked, told))
+    return _interleaved(transactions)
+
+
 def _garble(random, transactions, lists):
     """Let one to three reads return anything written: aborted, intermediate, own and future values too."""
     actions = [action for *_, told in transactions for action in told]

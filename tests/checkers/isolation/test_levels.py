@@ -2,6 +2,7 @@
 
 import pytest
 from every_level import compare
+from small_transactions import with_unread_writes
 
 HISTORIES = 150
 NIGHTLY, PARTS = 1_000_000, 32
@@ -19,6 +20,12 @@ def test_every_level_is_decided_as_by_trying_every_order(lists):
 def test_so_it_is_by_the_methods_for_hard_histories(monkeypatch, assume):
     monkeypatch.setattr("splitbrain.checkers.isolation.check.QUICK_CORRECTIONS", 0)
     compare(range(HISTORIES, HISTORIES + 60), lists=False, assume=assume)
+
+
+@pytest.mark.parametrize("lists", [False, True])
+@pytest.mark.slow
+def test_so_it_is_where_no_read_shows_the_order_of_some_writes(lists):
+    compare(range(HISTORIES), lists=lists, draw=with_unread_writes)
 
 
 @pytest.mark.nightly
