@@ -62,7 +62,8 @@ def __dir__() -> list[str]:
 def __getattr__(name: str) -> Any:
     """Load a list of models, a function of `guess`, or a model by the name of its class."""
     if name in ("BUILT_IN", "WORKLOADS"):
-        return tuple(entry.load() for entry in (SEQUENTIAL if name == "BUILT_IN" else NOT_SEQUENTIAL))
+        entries = SEQUENTIAL if name == "BUILT_IN" else NOT_SEQUENTIAL
+        return globals().setdefault(name, tuple(entry.load() for entry in entries))
     if name in __all__:
         return getattr(import_module(".guess", __name__), name)
     for entry in ALL:

@@ -22,8 +22,9 @@ from splitbrain.histories.kafka import is_kafka
 
 from ..budget import Budget, Watch
 from ..values import show_name
+from . import catalog
 from .base import Call, Model, ModelMismatch
-from .catalog import ALL, GUESSED, JEPSEN_TESTS, SEQUENTIAL, WEAKER, with_functions, with_name
+from .catalog import with_functions, with_name
 from .predicates import ClosedPredicate
 
 if TYPE_CHECKING:
@@ -64,7 +65,7 @@ def choose(history: History, budget: Budget | None = None, *, sequential: bool =
 
 def _by_functions(history: History, functions: set[str], watch: Watch, *, sequential: bool) -> str:
     """Return the most likely of the models that have these functions, or raise `ModelMismatch`."""
-    candidates = list(with_functions(GUESSED, functions))
+    candidates = list(with_functions(catalog.GUESSED, functions))
     first = next((value for value in islice(history.values, SAMPLED_OPERATIONS) if value is not None), None)
     if isinstance(first, list) and first[:1] == [None] and _is_versioned(history, functions, watch):
         return "versioned-register"
@@ -114,7 +115,7 @@ def _by_values(history: History, functions: set[str], watch: Watch, *, sequentia
 
 def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | None:
     """Return the one of Jepsen's tests whose shapes the first operations of each function have."""
-    tests = list(with_functions(JEPSEN_TESTS, functions))
+    tests = list(with_functions(catalog.JEPSEN_TESTS, functions))
     calls = []
     for name in functions if tests else ():
         own = compress(range(len(history)), map(history.functions.index(name).__eq__, history.f))
@@ -146,13 +147,13 @@ def _workload(
     `functions` are those that may have happened, and `has_other` is whether a sequential model has them.
     """
     stated = None if history.tested is None or sequential else history.tested.model
-    tested = with_name(ALL, stated)
+    tested = with_name(catalog.ALL, stated)
     if tested is not None and _fits(tested(), list(_calls(history, watch)), watch):
         return stated
     named = set(history.functions)  # even failed broadcasts identify the workload
-    workloads = list(with_functions(WEAKER, named if has_other else functions))
+    workloads = list(with_functions(catalog.WEAKER, named if has_other else functions))
     is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
-    is_other = any(with_functions(GUESSED, named))
+    is_other = any(with_functions(catalog.GUESSED, named))
     if not workloads or (is_other and not is_marked and not is_kafka(history)):
         return None
     calls = list(_calls(history, watch))
@@ -205,7 +206,7 @@ def fitting(history: History, budget: Budget | None = None) -> list[str]:
     """
     watch = Watch(budget or Budget())
     calls = list(_calls(history, watch))
-    return [entry.name for entry in SEQUENTIAL if _fits(entry.load()(), calls, watch)]
+    return [entry.name for entry in catalog.SEQUENTIAL if _fits(entry.load()(), calls, watch)]
 
 
 def _calls(history: History, watch: Watch) -> Iterator[_Placed]:
@@ -224,15 +225,15 @@ def _fits(model: Model, calls: Sequence[_Placed], watch: Watch) -> bool:
 
 def _none_fits(history: History, calls: Sequence[_Placed], watch: Watch) -> str:
     """Describe the operation that ruled out the last models, and what it would fit."""
-    models: list[Model] = [entry.load()() for entry in GUESSED]
+    models: list[Model] = [entry.load()() for entry in catalog.GUESSED]
     for index, call in watch.over(calls, "finding the operation that fits no model"):
         left = [model for model in models if model.complaint(call) is None]
         if left:
             models = left
             continue
         where, name = f"The operation at {history[index].place} fits no model", show_name(call.f)
-        alone = [entry.name for entry in SEQUENTIAL if entry.load()().complaint(call) is None]
-        if len(models) < len(GUESSED):
+        alone = [entry.name for entry in catalog.SEQUENTIAL if entry.load()().complaint(call) is None]
+        if len(models) < len(catalog.GUESSED):
             before = ", ".join(model.name for model in models)
             hint = f"; by itself it would fit {', '.join(alone)}" if alone else ""
             return (

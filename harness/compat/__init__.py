@@ -6,6 +6,7 @@ Programs:
     forwarding     the import hook that follows the table and warns
     signatures     classes that kept their name and took other arguments
     old_systems    systems, seeded bugs and checkers of notes as the first release described them
+    old_models     tuples of model classes
     old_names      small functions of the first release that have no direct replacement
 
 Stored files are migrated when they are read, and never rewritten:

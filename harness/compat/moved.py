@@ -98,7 +98,12 @@ MOVED = {
     "checkers.linearizability.search.lagrangian.relaxed_graph:Step": (
         "checkers.linearizability.search.lagrangian.relaxed_graph:Layer"
     ),
+    "checkers.models.guess:BUILT_IN": "checkers.models:BUILT_IN",
+    "checkers.models.guess:GUESSED": "compat.old_models:GUESSED",
+    "checkers.models.guess:WORKLOADS": "checkers.models:WORKLOADS",
+    "checkers.models.jepsen_tests:JEPSEN_TESTS": "compat.old_models:JEPSEN_TESTS",
     "checkers.models.possibilities": "checkers.models.base",
+    "checkers.models.workloads:WORKLOADS": "compat.old_models:WEAKER",
     "checkers.portfolio": "checkers.linearizability.check",
     "checkers.protocols.session_guarantees:Step": "checkers.protocols.session_guarantees:WriteDependency",
     "checkers.readings": "analysis.interpretations.table",
@@ -328,6 +333,9 @@ INSTEAD = {
     "splitbrain.compat.old_analysis:account_for_unread": "splitbrain.check",
     "splitbrain.compat.old_analysis:confirm": "splitbrain.check",
     "splitbrain.compat.old_analysis:look_again": "splitbrain.check",
+    "splitbrain.compat.old_models:GUESSED": "splitbrain.checkers.models.BUILT_IN",
+    "splitbrain.compat.old_models:JEPSEN_TESTS": "splitbrain.checkers.models.WORKLOADS",
+    "splitbrain.compat.old_models:WEAKER": "splitbrain.checkers.models.WORKLOADS",
     "splitbrain.compat.old_names:LEADER": '"leader"',
     "splitbrain.compat.old_names:clients": "the generator itself",
     "splitbrain.compat.old_names:flag_parameter": "a field of the fault's dataclass",

@@ -91,6 +91,15 @@ def test_the_modules_of_a_moved_package_are_found_at_their_old_place():
         __import__("splitbrain.checking.never_existed")
 
 
+def test_the_groups_of_models_are_classes_at_their_old_place():
+    from splitbrain.checkers.models import CasRegister, guess, jepsen_tests, workloads
+
+    assert {CasRegister} < set(guess.GUESSED) < set(guess.BUILT_IN)
+    assert workloads.Echo in workloads.WORKLOADS
+    assert jepsen_tests.G2 in jepsen_tests.JEPSEN_TESTS
+    assert {*workloads.WORKLOADS, *jepsen_tests.JEPSEN_TESTS} < set(guess.WORKLOADS)
+
+
 def test_each_row_of_the_table_of_moves_leads_somewhere():
     for homes in MODULES.values():
         assert all(__import__(home) for home in homes)
