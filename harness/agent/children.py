@@ -25,8 +25,6 @@ if TYPE_CHECKING:
 
 LOOK_SECONDS = 0.1
 """How often events are read. A crash is reported one look later, when its parent has had time to log it."""
-REPORTED = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
-"""A JVM handles the first four itself, and aborts if it can't go on."""
 
 
 @dataclass
@@ -44,8 +42,7 @@ class _Family:
 
     def take(self, event: Fork | Exit) -> None:
         if isinstance(event, Exit):
-            is_fatal = os.WIFSIGNALED(event.status) and os.WTERMSIG(event.status) in REPORTED
-            if is_fatal and event.pid in self.branches:
+            if process_tree.is_crash(event.status) and event.pid in self.branches:
                 self.crashes.append((event, self.incarnation.ready is not None))
         elif event.parent == self.incarnation.pid:
             self.branches[event.child] = event.child
@@ -81,7 +78,10 @@ class Children:
     def ended(self, node: NodeProcess) -> None:
         """Report what is left to say of a node's incarnation."""
         self._read_events()
-        self._report(self._families.pop(node.name))
+        family = self._families.pop(node.name)
+        for pid, status in family.incarnation.crashes.items():
+            family.take(Exit(pid, status))
+        self._report(family)
 
     def _look(self) -> None:
         for family in self._families.values():

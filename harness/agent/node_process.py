@@ -11,7 +11,7 @@ import os
 import random
 import signal
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -66,6 +66,8 @@ class Incarnation:
     """Whether it did not come up in time, and is killed for that."""
     raised: str = ""
     """The exception that the node's own code raised."""
+    crashes: dict[int, int] = field(default_factory=dict)
+    """The wait status of each of its processes that had crashed before a kill could arrive."""
     cut: Mapping[str, Any] | None = None
     """Seed and tear of the power cut that ends it."""
 

@@ -31,6 +31,11 @@ STOPPED = frozenset("Tt") | DEAD
 
 REAPED_PAGE_FAULTS = 6
 """The place of `cminflt` in /proc/PID/stat, counted from the field after the parent."""
+WAIT_STATUS = 47
+"""The place of `exit_code`, counted likewise."""
+
+CRASH_SIGNALS = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
+"""A JVM handles the first four itself, and aborts if it can't go on."""
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 
@@ -88,6 +93,33 @@ def is_stopped(pid: int) -> bool:
 def is_running(pid: int) -> bool:
     """Return whether a process has a thread that runs or sleeps, as none of a stopped process does."""
     return not _states(pid).isdisjoint("RS")
+
+
+def is_crash(status: int) -> bool:
+    """Tell from its wait status whether a process ended by one of `CRASH_SIGNALS`."""
+    return os.WIFSIGNALED(status) and os.WTERMSIG(status) in CRASH_SIGNALS
+
+
+def crashes(pids: list[int]) -> dict[int, int]:
+    """Return the wait status of those processes that have crashed, and are dumping core or not yet reaped.
+
+    A dump can take seconds, and a SIGKILL during it replaces the status that the parent gets.
+    """
+    found = {}
+    for pid in pids:
+        fields = _stat(Path(f"/proc/{pid}"))
+        status = int(fields[2].split()[WAIT_STATUS]) if fields else 0
+        # While a tracer looks at a signal, the field has that signal, which the process may yet handle.
+        if is_crash(status) and (fields[0] in DEAD or _is_dumping(pid)):
+            found[pid] = status
+    return found
+
+
+def _is_dumping(pid: int) -> bool:
+    try:
+        return b"\nCoreDumping:\t1" in Path(f"/proc/{pid}/status").read_bytes()
+    except OSError:
+        return False
 
 
 def stop(root: int, unblock: Callable[[], None] = lambda: None) -> tuple[list[int], list[int]]:

@@ -231,6 +231,8 @@ class Supervisor:
             self._actions.died(node, incarnation)
             return
         # The node may have exited, or been exiting, before a kill arrived. The kill must not hide that.
+        if killed(status) and (program := node.program_pid(incarnation)):
+            status = incarnation.crashes.get(program, status)
         if incarnation.ending and killed(status) and not incarnation.raised:
             node.report_end(asked="kill")
             self._actions.died(node, incarnation)

@@ -380,6 +380,8 @@ class Launcher:
 
     def _exit(self, code: int) -> NoReturn:
         """Kill what is left of the server, and end with its exit code or by its signal."""
+        if -code in process_tree.CRASH_SIGNALS:  # a fault may kill this process while it cleans up
+            self._pipe.write({"crashed": -code})
         process_tree.kill(os.getpid())
         for _ in changed_children():
             pass

@@ -115,6 +115,8 @@ class ServerProcess(NodeProcess):
             self._server_pid = message.get("server", self._server_pid)
             if "version" in message:
                 self._versions[build] = message["version"]
+            if "crashed" in message and self.incarnation and self._server_pid:
+                self.incarnation.crashes[self._server_pid] = message["crashed"]
             if "ended" in message:
                 self._server_ended(message["ended"])
             if "terminated" in message and self._terminated is not None:
@@ -321,8 +323,9 @@ class ServerProcess(NodeProcess):
             self._evidence = {"processes": len(tree)} | ({"stopped": False} if running else {})
         elif number == signal.SIGCONT:
             self._evidence = {"processes": len(process_tree.resume(launcher))}
-        elif process_tree.descendants(launcher):
+        elif tree := process_tree.descendants(launcher):
             os.kill(launcher, signal.SIGSTOP)  # or it would report the server's death as a crash
+            self.incarnation.crashes |= process_tree.crashes(tree)
             tree = process_tree.kill(launcher, partial(self.devices.tell_disk, "killed"))
             self._evidence = {"processes": len(tree)}
         super().signal(number)

@@ -119,6 +119,14 @@ class FaultsOnError(Log):
             ctypes.string_at(0)
 
 
+class DumpsSlowly(FaultsOnError):
+    """It has the memory of a real server, so its core dump outlasts a short fault."""
+
+    def __init__(self):
+        super().__init__()
+        self.cache = b"x" * (200 << 20)
+
+
 class Compacted(Log):
     """A log that is folded into a snapshot after every 20 records."""
 
@@ -272,6 +280,7 @@ BROKEN = {
     "no-folder-sync": (NoFolderSync, "strict-power-cut"),
     "ignores-errors": (IgnoresErrors, "disk-error"),
     "faults-on-error": (FaultsOnError, "disk-error"),
+    "dumps-slowly": (DumpsSlowly, "disk-error"),
 }
 """Each with the fault that exposes it."""
 

@@ -66,6 +66,13 @@ def test_a_segmentation_fault_on_a_disk_error_is_a_crash(tmp_path):
     assert violation["summary"].startswith("n1 exited unexpectedly: signal 11 (SIGSEGV)")  # and its top frame
 
 
+@pytest.mark.slow
+def test_a_kill_during_the_core_dump_does_not_hide_the_crash(tmp_path):
+    verdict = planned(tmp_path, "dumps-slowly", "disk-error", {"effect": "write log"}, lasts=0.5, duration=4)
+    assert verdict["valid"] is False, verdict["reason"]
+    assert verdict["violations"][0]["summary"].startswith("n1 exited unexpectedly: signal 11 (SIGSEGV)")
+
+
 @pytest.mark.nightly
 @pytest.mark.parametrize("style", STYLES["CORRECT"])
 def test_a_correct_store_survives_every_disk_fault(tmp_path, style):
