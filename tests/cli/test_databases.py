@@ -72,7 +72,7 @@ def test_the_page_has_every_adapter_and_the_rows_that_ci_runs():
 
 
 @pytest.mark.cluster
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(900)  # `conclusive` may make three runs, and one of Patroni takes minutes
 @pytest.mark.parametrize(("arguments", "words"), list(cases()))
 def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, comes_out, arguments, words):
     ended = comes_out(arguments.split(), words)

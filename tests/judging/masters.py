@@ -37,7 +37,10 @@ class Masters(PostgreSQL):
         return {**super().files(node), "nginx.conf": NGINX, "Busy.java": JAVA}
 
     def prepare(self, node):
-        return super().prepare(node) if node.role == "db" else []
+        if node.role == "db":
+            return super().prepare(node)
+        # On a busy machine, compiling at each start would outlast the time between two faults.
+        return [["javac", f"{node.home}/Busy.java"]] if self.settings["program"] == "java" else []
 
     def version_command(self, node):
         return ()
@@ -50,7 +53,7 @@ class Masters(PostgreSQL):
             signal = SIGNAL_A_CHILD.format("-f '[w]alwriter'") * crashes
             return ["sh", "-c", f'{signal} exec "$@"', "sh", *super().start(node)]
         if program == "java":
-            return ["sh", "-c", f"while :; do java -Xmx32m {node.home}/Busy.java {'crash' * crashes}; done"]
+            return ["sh", "-c", f"while :; do java -Xmx32m -cp {node.home} Busy {'crash' * crashes}; done"]
         command = {
             "nginx": f"nginx -p {node.folder} -e stderr -c {node.home}/nginx.conf",
             "gunicorn": f"gunicorn --bind {node.address}:8080 --workers 2 wsgiref.simple_server:demo_app",
