@@ -119,7 +119,7 @@ class FaultsOnError(Log):
             ctypes.string_at(0)
 
 
-class DumpsSlowly(FaultsOnError):
+class DumpsSlowlyOnError(FaultsOnError):
     """It has the memory of a real server, so its core dump outlasts a short fault."""
 
     def __init__(self):
@@ -280,7 +280,7 @@ BROKEN = {
     "no-folder-sync": (NoFolderSync, "strict-power-cut"),
     "ignores-errors": (IgnoresErrors, "disk-error"),
     "faults-on-error": (FaultsOnError, "disk-error"),
-    "dumps-slowly": (DumpsSlowly, "disk-error"),
+    "dumps-slowly": (DumpsSlowlyOnError, "disk-error"),
 }
 """Each with the fault that exposes it."""
 
