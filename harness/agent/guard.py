@@ -55,8 +55,9 @@ class Guard:
         with suppress(BrokenPipeError):
             os.write(self._tell, b"%d\n" % group)
 
-    def renew(self) -> None:
-        self.changed(0)
+    def renew(self, leases: int = 1) -> None:
+        """Let the run go on for so many leases from now."""
+        self.changed(-leases)
 
     def close(self) -> None:
         """Have the guard do its final clean-up, and wait for it. Idempotent."""
@@ -87,10 +88,10 @@ def _watch(news: int, supervisor: int, lease: float | None) -> None:
             if not changed:
                 break
             for number in map(int, changed.split()):
-                if number:
+                if number > 0:
                     groups ^= {number}
                 elif lease is not None and not gone:
-                    until = time.monotonic() + lease
+                    until = time.monotonic() + abs(number) * lease
     else:
         if os.getppid() == supervisor:
             os.kill(supervisor, signal.SIGKILL)

@@ -4,6 +4,7 @@
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
+    {"open": ...}                              -> {"deploying": {}}, and then as for any supervisor
 
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
 it expires, the guard kills all processes, undoes every fault and removes every file of the run
@@ -31,7 +32,7 @@ from .leftovers import CLOSED, clean, end
 from .load import measure_load
 from .network.host_links import EVERYWHERE
 from .supervisor import Supervisor, raise_open_file_limit
-from .time_limits import stretched
+from .time_limits import LEASES_TO_DEPLOY, stretched
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -66,6 +67,12 @@ class HostAgent(Supervisor):
             self.pipe.write({"measured": {**message["measure"], "load": measure_load()}})
         elif "reserve" in message:
             self._reserve(**message["reserve"])
+        elif "open" in message:
+            # No lease is read meanwhile. A longer one is safe, since there is no fault to undo yet.
+            self._guard.renew(LEASES_TO_DEPLOY)
+            self.pipe.write({"deploying": {}})
+            super()._command(message)
+            self._guard.renew()
         else:
             self._in_order = self._in_order or "close" in message
             super()._command(message)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...agent.time_limits import setup_factor
+from ...agent.time_limits import VARIABLE, setup_factor
 from ...errors import UndecidedError, UsageError
 
 if TYPE_CHECKING:
@@ -46,6 +46,11 @@ def check_setup_factor() -> None:
         setup_factor()
     except ValueError as error:
         raise UsageError(str(error)) from None
+
+
+def no_response(step: str, seconds: float) -> HostFailure:
+    advice = f"Check whether the host is overloaded. If it is only slow, set {VARIABLE}."
+    return HostFailure(step, f"no response for {seconds:.0f} s", advice, passing=True)
 
 
 def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:

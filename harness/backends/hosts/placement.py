@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import SECOND
 
 from ...agent.load import Load
-from ...agent.time_limits import stretched
+from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
 from ..events import HostClock, HostLost
 from ..parts import Placement
 from .clocks import Answer, read_answer, whole_run
-from .failures import refuse
+from .failures import no_response, refuse
 from .logins import Logins
 from .remote import Host, HostIdentities, Remote
 
@@ -61,6 +61,7 @@ class Hosts(Placement):
         self._met = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
+        self._deploying: set[str] = set()
         self._renewed = 0
         self._measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
@@ -148,7 +149,10 @@ class Hosts(Placement):
                 self._arrived(host, what["identity"])
             case "reserved":
                 self._ports.update(what)
+            case "deploying":
+                self._deploying.add(host)
             case "alive":
+                self._deploying.discard(host)
                 answer = read_answer(**what, received=self.cluster.clock(), wall_now=time.time_ns())
                 self._answers[host].append(answer)
             case "measured":
@@ -191,16 +195,21 @@ class Hosts(Placement):
 
     def check(self, *, is_starting: bool) -> None:
         """Check for agents that timed out, or exited before the nodes were up."""
-        now, timeout = self.cluster.clock(), stretched(HOST_TIMEOUT_NS)
+        now = self.cluster.clock()
         for name in tuple(self.agents):
             answers = self._answers[name]
+            timeout = stretched(HOST_TIMEOUT_NS) * (LEASES_TO_DEPLOY if name in self._deploying else 1)
             if answers and now - answers[-1].received > timeout:
+                self._remotes[name].failure = no_response("agent", timeout / SECOND)
                 self._remotes[name].close()
                 self._ended(name, f"it did not respond for {timeout / SECOND:.0f} s")
         lost = {name: remote for name, remote in self._remotes.items() if name not in self.agents}
         if is_starting and lost:
             raise refuse(
-                {name: remote.host.transport.failure(remote.last_words()) for name, remote in lost.items()}
+                {
+                    name: remote.failure or remote.host.transport.failure(remote.last_words())
+                    for name, remote in lost.items()
+                }
             )
 
     def clocks(self) -> Sequence[HostClock]:

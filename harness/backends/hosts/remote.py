@@ -11,7 +11,7 @@ from splitbrain.systems.contract import SECOND
 from ...agent import bootstrap, time_limits
 from ...agent.json_pipe import JsonPipe
 from ...agent.time_limits import stretched
-from .failures import HostFailure, same_host
+from .failures import HostFailure, no_response, same_host
 from .inventory import PORTS
 
 if TYPE_CHECKING:
@@ -147,9 +147,7 @@ class Remote:
         """Fail the host if its current step has timed out."""
         waited, patience = self._logins.clock() - self._since, stretched(self._logins.patience)
         if self.step and self.failure is None and waited > patience * SECOND:
-            why = f"no response for {patience:.0f} s"
-            advice = f"Check whether the host is overloaded. If it is only slow, set {time_limits.VARIABLE}."
-            self.failure = HostFailure(self.step, why, advice, passing=True)
+            self.failure = no_response(self.step, patience)
 
     def _end(self) -> None:
         self.ended = True
