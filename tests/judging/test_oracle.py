@@ -132,18 +132,18 @@ def check_broken(cluster):
 
 
 @pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
-def test_a_cluster_without_a_defect_is_never_invalid(many):
-    settings(max_examples=many)(given(correct_clusters())(check_correct))()
+def test_a_cluster_without_a_defect_is_never_invalid(many, scaled):
+    settings(max_examples=scaled(many))(given(correct_clusters())(check_correct))()
 
 
 @pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
-def test_a_cluster_whose_defect_has_shown_is_never_valid(many):
-    settings(max_examples=many)(given(broken_clusters())(check_broken))()
+def test_a_cluster_whose_defect_has_shown_is_never_valid(many, scaled):
+    settings(max_examples=scaled(many))(given(broken_clusters())(check_broken))()
 
 
 @pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
-def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many):
-    settings(max_examples=many)(given(clusters_that_fail_in_part())(check_partial))()
+def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many, scaled):
+    settings(max_examples=scaled(many))(given(clusters_that_fail_in_part())(check_partial))()
 
 
 @pytest.mark.parametrize(
@@ -176,5 +176,5 @@ def test_a_run_waits_until_a_few_failures_are_lived_down_or_clear(cluster):
 
 
 @pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
-def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid(many):
-    settings(max_examples=many)(given(clusters_that_need_one_node())(check_broken))()
+def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid(many, scaled):
+    settings(max_examples=scaled(many))(given(clusters_that_need_one_node())(check_broken))()

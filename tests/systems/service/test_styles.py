@@ -56,8 +56,9 @@ def test_measuring_coverage_leaves_a_service_as_it_is():
 @pytest.mark.nightly
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("style", [*QUICK, *SLOW])
-def test_a_search_finds_nothing_in_a_correct_service(style):
-    assert search(f"{STYLES}:{style}", seeds=100).outcomes["ok"] > 1000
+def test_a_search_finds_nothing_in_a_correct_service(style, scaled):
+    seeds = scaled(100, least=5)
+    assert search(f"{STYLES}:{style}", seeds=seeds).outcomes["ok"] > 10 * seeds
 
 
 @pytest.mark.slow
