@@ -207,6 +207,7 @@ def s3(own):
         config=Config(proxies={}, defaults_mode="legacy", retries={"max_attempts": 9}),
     )  # fmt: skip
     db.create_bucket(Bucket="shop")
+    db.create_bucket(Bucket="unversioned")
     db.put_bucket_versioning(Bucket="shop", VersioningConfiguration={"Status": "Enabled"})
     for name in ("ready", LOOKALIKE):
         db.put_object(Bucket="shop", Key=name, Body=b"7")
@@ -217,6 +218,7 @@ def s3(own):
             found["Versions"],
             found.get("DeleteMarkers"),
             db.list_multipart_uploads(Bucket="shop").get("Uploads"),
+            db.list_objects_v2(Bucket="unversioned").get("Contents"),
         )
 
     return Host(f"https://ann:{PASSWORD}@127.0.0.1:{port}/shop?cacert={cert}", contents)

@@ -72,7 +72,10 @@ def test_every_workload_of_a_guest_passes_and_leaves_nothing(visited, splitbrain
     system, host = visited
     before = host.contents()
     for workload in attached(registry.find("systems", system).value, {AT: host.public}).workloads[1:]:
-        options = ["run", system, "--at", host.url, "--workload", workload, "--time-limit", 4, "--json"]
+        url = host.url
+        if (system, workload) == ("s3", "register"):  # it has conditional puts: see the first test
+            url = url.replace("/shop?", "/unversioned?")
+        options = ["run", system, "--at", url, "--workload", workload, "--time-limit", 4, "--json"]
         if system == "mariadb":  # whose default level loses updates
             options += ["--setting", "isolation=serializable"]
         ended = conclusive(partial(splitbrain, *options), lambda each: each.json)
