@@ -102,9 +102,9 @@ def test_a_follower_catches_up_by_snapshot_while_the_leader_goes_on_compacting(m
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("hundred", range(1, 6))
-def test_hundreds_of_seeds_break_no_invariant(make_cluster, hundred):
+def test_hundreds_of_seeds_break_no_invariant(make_cluster, hundred, scaled):
     """Figure 3, over more schedules."""
-    for seed in range(100 * hundred, 100 * hundred + 100):
+    for seed in range(100 * hundred, 100 * hundred + scaled(100)):
         torment(make_cluster, seed)
 
 
