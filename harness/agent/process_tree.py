@@ -164,9 +164,20 @@ def _send(pids: list[int], number: signal.Signals) -> None:
 
 def _await_state(pids: list[int], wanted: frozenset[str], deadline: float) -> list[int]:
     """Wait until every thread of these processes is in such a state; return the processes that are not."""
-    while (pids := [pid for pid in pids if not _states(pid) <= wanted]) and time.monotonic() < deadline:
+    while (pids := [pid for pid in pids if not _is_in(pid, wanted)]) and time.monotonic() < deadline:
         time.sleep(0.001)
     return pids
+
+
+def _is_in(pid: int, wanted: frozenset[str]) -> bool:
+    """Return whether all threads of a process are in such a state, or it has died but is no zombie yet.
+
+    A container's first process becomes one only when all others are reaped. The parent of a health check is
+    outside the container, and reaps nothing during a kill.
+    """
+    with suppress(OSError):
+        return _states(pid) <= wanted or Path(f"/proc/{pid}/wchan").read_bytes() == b"zap_pid_ns_processes"
+    return False
 
 
 def _states(pid: int) -> set[str]:
