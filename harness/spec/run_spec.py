@@ -9,6 +9,7 @@ shrunk run lists both explicitly: its operations, and the overrides of `EVEN` th
 
 from __future__ import annotations
 
+import copyreg
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
@@ -227,3 +228,12 @@ def _has_slow_overrides(case: RunSpec) -> bool:
 def places(members: Sequence[Member]) -> tuple[Place, ...]:
     """Return how a run names these members."""
     return tuple(Place(each.name, each.role, each.group) for each in members)
+
+
+def _unset() -> UnsetType:
+    return UNSET
+
+
+# Specs are pickled for workers. By itself, pickle takes UNSET from the first module that has that name,
+# which may be a test file that a worker can't import.
+copyreg.pickle(UnsetType, lambda _: (_unset, ()))
