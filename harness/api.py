@@ -15,13 +15,13 @@ from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .runner.prepare import Prepared, prepare, prepare_again
 from .runner.run import execute
+from .running.endpoints import secrets_forgotten
 from .simulation.stored_run import execute_simulated
 from .spec.keywords import run_options
 from .spec.members import as_typed
 from .spec.options import RunKeywords as RunKeywords  # noqa: PLC0414, TC001  it was released here
 from .store.directory import RunDirectory
 from .support.child_process import call_in_child
-from .support.guests import secrets_forgotten
 
 if TYPE_CHECKING:
     import os

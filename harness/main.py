@@ -15,7 +15,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID
-from .support.state import visits_folder
+from .support.state import undo_folder
 from .support.terminal import filtered_output
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         gc.set_threshold(GC_THRESHOLD)
     elif arguments is None:
         if any("://" in word for word in words):
-            from .support.guests import hide_passwords  # noqa: PLC0415  few commands have a URL
+            from .running.endpoints import hide_passwords  # noqa: PLC0415  few commands have a URL
 
             hide_passwords()
         from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
@@ -55,8 +55,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _tell_of_leftovers() -> None:
     """Say what a run against a running system has left when it was killed. That may be a fault."""
     with contextlib.suppress(OSError, RuntimeError, ImportError):
-        if any(visits_folder().iterdir()):
-            from .support.visits import notices  # noqa: PLC0415  there are seldom any
+        if any(undo_folder().iterdir()):
+            from .running.undo import notices  # noqa: PLC0415  there are seldom any
 
             for notice in notices():
                 print(f"splitbrain: {notice}", file=sys.stderr)  # noqa: T201  before any command

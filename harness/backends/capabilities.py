@@ -58,8 +58,8 @@ BUILDS = "builds"
 """It can be run from another program or image, and be upgraded."""
 FOREIGN = "foreign"
 """Its nodes are not written for our runtime, so a real run of it is searched and shrunk on real processes."""
-ATTACHED = "attached"
-"""It runs already, and is known only by its endpoints (`servers/attached/`)."""
+RUNNING_SYSTEM = "attached"
+"""It runs already, and is known only by its endpoints (`running/`)."""
 
 
 ONE_WORKLOAD = "one-workload"

@@ -100,7 +100,7 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return self.protocol == OWN_PROTOCOL
 
     @property
-    def is_attached(self) -> bool:
+    def is_running_system(self) -> bool:
         """Whether it is only the endpoint of a running system, whose processes we don't see."""
         return self.up_when == "attached"
 

@@ -17,7 +17,7 @@ from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import write_plan
 from ..search.real.space import open_space
-from ..servers.builds import is_attached
+from ..servers.builds import names_running_system
 from ..servers.skip_idle import skip_idle_seconds
 from ..spec.options import run_words
 from ..store.run_journals import FAILED, Run
@@ -56,7 +56,7 @@ def _options(test: Test, seed: int, store: Path) -> RunOptions:
     options = test.options(seed)
     system = registry.find("systems", test.system).value
     if (
-        is_attached(test.settings)
+        names_running_system(test.settings)
         or test.faults is not None
         or test.plan
         or test.bounds

@@ -14,8 +14,8 @@ from ..ci.jobs import SERVICES, CampaignJob, Job, Tested, from_here
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
+from ..running.endpoints import refuse_secrets
 from ..spec.options import with_settings
-from ..support.guests import refuse_secrets
 from ..support.typed_json import replace_file
 from .campaign import campaign
 from .options import FILE, emit, time_option

@@ -11,18 +11,18 @@ import click
 from splitbrain.checkers.values import listed
 
 from ..errors import UNKNOWN, VALID, UndecidedError, UsageError
-from ..guests import leftovers
-from ..guests.hazards import hazards_in
 from ..plugins import registry
+from ..running import leftovers
+from ..running.cleaning import Removal, remove_data, remove_leftovers
+from ..running.commands import Shell, failure_of
+from ..running.endpoints import remember_secrets, scrubber
+from ..running.hazards import hazards_in
+from ..running.settings import endpoints_of, pinned
+from ..running.undo import UndoRecord, undo_records
+from ..running.urls import endpoints_in
 from ..servers.adapter import Servers
-from ..servers.attached.cleaning import Removal, remove_data, remove_leftovers
-from ..servers.attached.commands import Shell, failure_of
-from ..servers.attached.settings import endpoints_of, pinned
-from ..servers.attached.urls import endpoints_in
 from ..servers.builds import ACCEPT, AT
 from ..sql.leftovers import drop_tables_of
-from ..support.guests import remember_secrets, scrubber
-from ..support.visits import Visit, all_visits
 from .options import accept_option, emit, json_option, leftover_option
 
 HERE = "--this-environment"
@@ -68,22 +68,22 @@ def clean(
         raise UsageError("SYSTEM needs --at URL, and can't be combined with --forget.")
     if system is None and (names or accept):
         raise UsageError(f"{leftovers.OPTION} and --accept need SYSTEM and --at URL.")
-    named, report, live = leftovers.guests_named(names), _Report(), []
+    named, report, live = leftovers.data_names_in(names), _Report(), []
     for url in urls:
         remember_secrets(url)
         endpoints_in(url)
-    for visit in all_visits():
-        if not visit.claim():
-            live.append(visit.guest)
+    for record in undo_records():
+        if not record.claim():
+            live.append(record.data_name)
             continue
         try:
             if forget:
-                report.done += [f"Forgotten: {sentence}" for sentence in visit.what_is_left()]
-                visit.undo, visit.has_data = {}, False
+                report.done += [f"Forgotten: {sentence}" for sentence in record.what_is_left()]
+                record.undo, record.has_data = {}, False
             else:
-                _undo(visit, report, is_here=is_here)
+                _undo(record, report, is_here=is_here)
         finally:
-            visit.release()
+            record.release()
     if system is not None:
         found = registry.find("systems", system)
         if not issubclass(found.value, Servers):
@@ -93,7 +93,7 @@ def clean(
         removal = remove_leftovers(
             found.reference if found.file else system, settings, named=named, live=live
         )
-        report.done += [f"Removed {guest}_*." for guest in removal.removed]
+        report.done += [f"Removed {data_name}_*." for data_name in removal.removed]
         report.left += removal.failures
         report.kept += removal.kept
     said = "\n".join([*report.done, *report.kept, *report.left]) or "Nothing of ours was left."
@@ -101,68 +101,68 @@ def clean(
     return UNKNOWN if report.left else VALID
 
 
-def _undo(visit: Visit, report: _Report, *, is_here: bool) -> None:
+def _undo(record: UndoRecord, report: _Report, *, is_here: bool) -> None:
     doubts = {
-        fault: "" if is_here else _doubt(visit, order["command"]) for fault, order in visit.undo.items()
+        fault: "" if is_here else _doubt(record, order["command"]) for fault, order in record.undo.items()
     }
-    with nullcontext() if is_here or visit.surroundings is None else visit.surroundings.entered():
+    with nullcontext() if is_here or record.surroundings is None else record.surroundings.entered():
         for fault, doubt in doubts.items():
             if doubt:
                 report.left.append(
-                    f"{fault} may still be on. `{visit.undo[fault]['command']}` was not run, because "
+                    f"{fault} may still be on. `{record.undo[fault]['command']}` was not run, because "
                     f"{doubt}, so it might reach another system. Set the variables as the run had them; or, "
                     f"if the command is right as it is here, add {HERE}."
                 )
             else:
-                _end_fault(visit, fault, report)
-        if visit.has_data:
-            _remove_data(visit, report)
+                _end_fault(record, fault, report)
+        if record.has_data:
+            _remove_data(record, report)
 
 
-def _doubt(visit: Visit, command: str) -> str:
+def _doubt(record: UndoRecord, command: str) -> str:
     """Return why a command may not be aimed as it was in its run, or ""."""
-    if visit.surroundings is None:
+    if record.surroundings is None:
         return "an earlier release did not record the run's variables"
-    changed = visit.surroundings.differences(command)
+    changed = record.surroundings.differences(command)
     return f"the run had other values of {listed(changed)}" if changed else ""
 
 
-def _end_fault(visit: Visit, fault: str, report: _Report) -> None:
-    endpoints, order = {each.url: each for each in endpoints_of(visit.settings)}, visit.undo[fault]
+def _end_fault(record: UndoRecord, fault: str, report: _Report) -> None:
+    endpoints, order = {each.url: each for each in endpoints_of(record.settings)}, record.undo[fault]
     own = endpoints.get(order["environment"]["SPLITBRAIN_URL"])
     password = "" if own is None else own.password
     shell = Shell(order["folder"], order["environment"], password, scrubber(endpoints.values()), None)
     outcome = shell.run(order["command"], order["timeout"])
     if outcome["code"] == 0:
-        del visit.undo[fault]
-        visit.save()
+        del record.undo[fault]
+        record.save()
         report.done.append(f"Ended {fault}: `{order['command']}`.")
     else:
         report.left.append(f"{fault} may still be on: {failure_of(order['command'], outcome)}.")
 
 
-def _remove_data(visit: Visit, report: _Report) -> None:
-    where = f"{visit.pattern} at {' and '.join(visit.endpoints)}"
-    removal = _drop_tables(visit) if visit.engine else remove_data(visit)
-    visit.was_found |= removal.was_found
+def _remove_data(record: UndoRecord, report: _Report) -> None:
+    where = f"{record.pattern} at {' and '.join(record.endpoints)}"
+    removal = _drop_tables(record) if record.engine else remove_data(record)
+    record.was_found |= removal.was_found
     report.kept += removal.kept
     if removal.failures:
         report.left.append(f"{where} is still there, as far as we know. {' '.join(removal.failures)}")
-    elif not visit.was_found:
+    elif not record.was_found:
         report.left.append(
             f"{where} was not found, so that may now be another database. If the data is gone, run "
             "`splitbrain clean --forget`."
         )
     else:
-        visit.has_data = False
+        record.has_data = False
         unchecked = f"The adapter was told to remove {where}; without `guest_names`, that can't be checked."
         gone = f"Removed {where}." if removal.was_found else f"{where} is gone."
         report.done.append(gone if removal.is_checked else unchecked)
-    visit.save()
+    record.save()
 
 
-def _drop_tables(visit: Visit) -> Removal:
+def _drop_tables(record: UndoRecord) -> Removal:
     try:
-        return Removal(was_found=bool(drop_tables_of(visit)))
+        return Removal(was_found=bool(drop_tables_of(record)))
     except (UsageError, UndecidedError) as error:
         return Removal(failures=[str(error)])

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import VALID, UndecidedError, UsageError
-from ..guests.hazards import hazards_in
-from ..guests.leftovers import guests_named
 from ..plugins import registry
 from ..plugins.allowed_code import OPTION, allowed_urls
 from ..report.output_files import check_writable, write_text
 from ..report.sql import render_survey, render_survey_page, render_witness_run
 from ..report.text import plural
+from ..running.endpoints import Endpoint
+from ..running.hazards import hazards_in
+from ..running.leftovers import data_names_in
+from ..sql.database import open_database
 from ..sql.files import is_temporary
-from ..sql.guest import visit
 from ..sql.leftovers import remove_leftovers
 from ..sql.survey import Column, Surveyor, expectations, level_named
 from ..sql.witnesses import Spec, read_witness, repeat, store_witness
-from ..support.guests import Endpoint
 from .options import (
     COUNT,
     FILE,
@@ -91,7 +91,7 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
     accepted = hazards_in(options["accept"])
     if options["clean"]:
         dropped, kept = remove_leftovers(
-            engine, endpoint, named=guests_named(options["names"]), accepted=accepted
+            engine, endpoint, named=data_names_in(options["names"]), accepted=accepted
         )
         said = "\n".join([f"Dropped {', '.join(dropped)}."] * bool(dropped) + kept)
         said = said or f"{endpoint} has no table of ours."
@@ -117,9 +117,9 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
     trials, seconds = options["trials"], options["seconds"]
     if trials is None and seconds is None:
         trials, seconds = DEFAULT_TRIALS, DEFAULT_SECONDS
-    with visit(engine, endpoint, replica, accepted=accepted, reference=reference) as guest:
-        click.echo(f"Testing {endpoint} in the table {guest.table}.", err=True)
-        surveyor = Surveyor(guest, where, store, trials or math.inf, seconds or math.inf, _tell)
+    with open_database(engine, endpoint, replica, accepted=accepted, reference=reference) as database:
+        click.echo(f"Testing {endpoint} in the table {database.table}.", err=True)
+        surveyor = Surveyor(database, where, store, trials or math.inf, seconds or math.inf, _tell)
         survey = surveyor.survey(levels, expected)
     write_text(page, render_survey_page(survey))
     document = {**survey.to_json(), "page": str(page)}
@@ -166,13 +166,13 @@ def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -
     endpoint = allowed[spec.endpoint] if record.endpoints else Endpoint.parse(spec.endpoint)
     if not record.endpoints and not is_temporary(engine, endpoint):
         raise UsageError(f"{directory.path} names no database of {engine.name}.")
-    with visit(
+    with open_database(
         engine, endpoint, allowed.get(spec.replica), accepted=spec.accept, reference=spec.engine
-    ) as guest:
-        lacking = sorted({spec.level, *record.trial.needs} - {*guest.levels, *guest.kinds})
+    ) as database:
+        lacking = sorted({spec.level, *record.trial.needs} - {*database.levels, *database.kinds})
         if lacking:
             raise UsageError(f"{endpoint} doesn't support {lacking[0]}, which the witness needs.")
-        recording, finding = repeat(guest, spec.level, record.trial, record.anomaly)
+        recording, finding = repeat(database, spec.level, record.trial, record.anomaly)
     if finding is None and recording.deviation:
         raise UndecidedError(f"The witness did not run in its planned order, because {recording.deviation}.")
     verdict = store_witness(store, spec, record.anomaly, recording)

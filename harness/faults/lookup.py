@@ -6,15 +6,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ..agent.network.link_policy import LINK_CAPABILITIES
-from ..backends.capabilities import ATTACHED, BUILDS, can
+from ..backends.capabilities import BUILDS, RUNNING_SYSTEM, can
 from ..errors import UsageError, meant
 from ..plugins import registry
+from ..running.faults import shell_fault
 from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
 from .base import BEYOND_THE_MODEL, CONNECTION_FAULTS, Fault
 from .kinds.administration import ServerMembership, command_fault, maintenance_fault
-from .kinds.commands import shell_fault
 from .kinds.process import PowerCut, Stop
 from .kinds.upgrade import Upgrade
 from .targets import split_aim
@@ -37,7 +37,7 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """
     if not issubclass(system, Servers):
         return {}
-    if can(system, ATTACHED):
+    if can(system, RUNNING_SYSTEM):
         role, commands = next(iter(system.roles)), getattr(system, "splitbrain_commands", {})
         return {name: shell_fault(name, role, is_aimed=own.is_aimed) for name, own in commands.items()}
     reserved = {*registry.names("faults")} - {*CONNECTION_FAULTS}  # these came later
@@ -59,7 +59,7 @@ def faults_of_servers(system: type[System] | None) -> dict[str, type[Fault]]:
     common: dict[str, type[Fault]] = {Stop.name: Stop, Upgrade.name: Upgrade}
     if system is None:
         return common
-    if can(system, ATTACHED):
+    if can(system, RUNNING_SYSTEM):
         return own_faults(system)
     return common | own_faults(system) if can(system, BUILDS) else {}
 
@@ -74,7 +74,7 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
     own = faults_of_servers(system)
     if plain in own:
         found = registry.Plugin(plain, plain, None, own[plain])
-    elif can(system, ATTACHED):
+    elif can(system, RUNNING_SYSTEM):
         raise UsageError(
             f"A running system has only the faults that you define, and {plain!r} is none"
             f"{meant(plain, own)}; add --begin '{plain}=COMMAND'."

@@ -31,6 +31,7 @@ from ..faults.base import not_promised
 from ..faults.lookup import beyond_roles
 from ..plugins import registry
 from ..plugins.allowed_code import allowing
+from ..running.remarks import remarks_on_what_is_left, with_endpoints
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import is_quick, settled_at
@@ -43,7 +44,6 @@ from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .programs import measure_programs, replies
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
-from .remarks.endpoints import remarks_on_what_is_left, with_endpoints
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
 from .remarks.idle_time import remarks_on_idle_time
 from .remarks.lost_replies import remarks_on_lost_replies

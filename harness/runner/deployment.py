@@ -18,12 +18,12 @@ from splitbrain.systems.external import OWN_SOCKETS
 from splitbrain.systems.program import Program
 
 from ..backends.capabilities import (
-    ATTACHED,
     LOCAL,
     NAMESPACES,
     OWN_CLIENT,
     OWN_FILES,
     REMOTE,
+    RUNNING_SYSTEM,
     SUPERVISED,
     any_can,
     can,
@@ -39,6 +39,8 @@ from ..maelstrom.workloads import Converging, MaelstromWorkload
 from ..plugins import registry
 from ..plugins.allowed_code import admit_beside, admit_program
 from ..plugins.siblings import siblings_of
+from ..running.endpoints import Endpoint
+from ..running.names import new_data_name
 from ..servers import Servers
 from ..servers.builds import AT, UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend
@@ -49,7 +51,6 @@ from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
 from ..servers.skip_idle import TRUE_TIME
 from ..spec.members import read_settings
-from ..support.guests import Endpoint, new_guest_name
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -228,11 +229,11 @@ UNLIMITED_RATE = 5_000
 """About the most operations a second that the clients of a running system can send."""
 
 
-class Attached(Roles):
+class RunningSystem(Roles):
     """The endpoints of a running system. Nothing is launched."""
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
-        from ..servers.attached.settings import admit, endpoints_of  # noqa: PLC0415  few runs need it
+        from ..running.settings import admit, endpoints_of  # noqa: PLC0415  few runs need it
 
         system, spec, workload = self.system, self.spec, self.resolved.workload
         admit(spec.settings)
@@ -248,18 +249,18 @@ class Attached(Roles):
         return spec, ()
 
     def placement(self, run: str) -> Placement:
-        from ..servers.attached.placement import Endpoints  # noqa: PLC0415  as above
-        from ..support.visits import Visit  # noqa: PLC0415  as above
+        from ..running.placement import Endpoints  # noqa: PLC0415  as above
+        from ..running.undo import UndoRecord  # noqa: PLC0415  as above
 
         del run
         spec = self.spec
         settings = {**self.system.settings, **spec.settings}
-        visit = Visit(new_guest_name(), spec.system, [*spec.endpoints.values()], settings)
-        return Endpoints(spec.names, visit, {entry.fault for entry in spec.plan.faults})
+        record = UndoRecord(new_data_name(), spec.system, [*spec.endpoints.values()], settings)
+        return Endpoints(spec.names, record, {entry.fault for entry in spec.plan.faults})
 
     def setup(self, placement: Placement) -> Setup:
         from ..backends.parts import Setup  # noqa: PLC0415  as above
-        from ..servers.attached.placement import Endpoints  # noqa: PLC0415  as above
+        from ..running.placement import Endpoints  # noqa: PLC0415  as above
 
         assert isinstance(placement, Endpoints)
         hosts = {node: Endpoint.parse(url).host for node, url in self.spec.endpoints.items()}
@@ -267,7 +268,7 @@ class Attached(Roles):
         spec = self.spec
         deployment = replace(
             deployment,
-            guest=placement.visit.guest,
+            data_name=placement.record.data_name,
             clients_per_node=math.ceil(spec.concurrency / len(hosts)),
             operations=round((spec.rate or UNLIMITED_RATE) * (spec.plan.duration + spec.plan.recovery)),
         )
@@ -297,7 +298,7 @@ def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[ty
     pinned = source.pin(typed, on)
     if not pinned:
         return system, {}
-    if AT in pinned:  # the settings are read once the system is known to be a guest
+    if AT in pinned:  # the settings are read once the system is known to be a running one
         return source.complete({**typed, **pinned}), pinned
     return source.complete({**read_settings(system, settings, ""), **pinned}), pinned
 
@@ -323,7 +324,7 @@ def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
     """
     system = resolved.system
     if issubclass(system, Servers):
-        return (Attached if can(system, ATTACHED) else Roles)(resolved, spec, system)
+        return (RunningSystem if can(system, RUNNING_SYSTEM) else Roles)(resolved, spec, system)
     why_not, needy = _why_not_direct(resolved, spec), _needs_the_supervisor(resolved, spec)
     if why_not and needy:
         raise UsageError(f"{needy} {why_not}.")

@@ -10,7 +10,16 @@ from splitbrain.systems.system import Leader, System
 from splitbrain.systems.topology import Role
 
 from ..agent.network.link_policy import LINK_CAPABILITIES
-from ..backends.capabilities import ATTACHED, BUILDS, FOREIGN, OWN_CLIENT, OWN_FILES, SEPARATE_HOSTS, can, has
+from ..backends.capabilities import (
+    BUILDS,
+    FOREIGN,
+    OWN_CLIENT,
+    OWN_FILES,
+    RUNNING_SYSTEM,
+    SEPARATE_HOSTS,
+    can,
+    has,
+)
 from .roles import (
     Method,
     ServerRole,
@@ -28,8 +37,8 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import ClientEffect, ClientEvent, Member
 
-    from ..guests.hazards import Inspection
-    from ..support.guests import Endpoint
+    from ..running.endpoints import Endpoint
+    from ..running.hazards import Inspection
     from .node_path import NodePath
 
 LEADS = "leads"
@@ -43,7 +52,7 @@ ADAPTERS_MISTAKE = "adapter-error"
 """The field of a history line whose error came from the adapter's own code."""
 AT_CONNECTION_LIMIT = "not sent: too many earlier calls of the adapter still wait for an answer"
 WRITES_HELD_BACK = "not sent: the server still works on an earlier write that has timed out"
-"""The errors of operations that a guest refuses, so as to hold no more connections."""
+"""The errors of operations that we refuse on a running system, so as to hold no more connections."""
 HEARTBEAT_KEY = "alive"
 
 
@@ -286,7 +295,7 @@ class Servers(System):
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:
         """Return why a fault would not affect a server, or "" if it would."""
-        if can(cls, ATTACHED):  # its faults are commands, whatever their names
+        if can(cls, RUNNING_SYSTEM):  # its faults are commands, whatever their names
             return ""
         if fault == "membership" and not cls.membership:
             return "its adapter has no methods remove_node(self, db, node) and add_node(self, db, node)"

@@ -37,13 +37,13 @@ STEPS_OF_A_FAULT = ("begin", "end", "probe")
 """`server.STEP.NAME` is one command of the fault NAME, as it was typed."""
 
 
-def is_attached(settings: Iterable[str]) -> bool:
+def names_running_system(settings: Iterable[str]) -> bool:
     """Return whether some settings, as they are typed, name a running system."""
     return any(word.partition("=")[0] == AT for word in settings)
 
 
-def is_attached_setting(name: str) -> bool:
-    """Return whether a setting is about a running system (`attached/settings.py`)."""
+def is_running_system_setting(name: str) -> bool:
+    """Return whether a setting is about a running system (`running/settings.py`)."""
     of_faults = tuple(f"server.{step}." for step in STEPS_OF_A_FAULT)
     return name in (AT, COMMANDS, ACCEPT, RECOVERY) or name.startswith(of_faults)
 

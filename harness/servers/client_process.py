@@ -6,8 +6,8 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
-    a guest says {"connected": [remark]} while it forms, and waits for {"set_up": true} before it creates
-    anything. It says {"refused": true} if it may not.
+    on a running system it says {"connected": [remark]} while it forms, and waits for {"set_up": true} before
+    it creates anything. It says {"refused": true} if it may not.
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
@@ -35,13 +35,13 @@ from splitbrain.systems.contract import Complete
 from ..agent.time_limits import stretched
 from ..errors import UsageError
 from ..plugins import registry
-from ..support.guests import scrubber
+from ..running.confinement import confine_to_endpoints
+from ..running.connection_limit import ConnectionLimit
+from ..running.endpoints import scrubber
+from ..running.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
+from ..running.heartbeat import beat, has_heartbeat
 from .adapter import ADAPTERS_MISTAKE, Servers
 from .administration import Administrator, NotDoneError
-from .attached.confinement import confine_to_endpoints
-from .attached.connection_limit import ConnectionLimit
-from .attached.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
-from .attached.heartbeat import beat, has_heartbeat
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .role_sources import role_source
@@ -83,7 +83,7 @@ class SessionPool:
         self._may_set_up = Event()
         self._scrub = scrubber(node.endpoint for node in self._served if node.endpoint is not None)
         self._limits = {name: ConnectionLimit(deployment.clients_per_node) for name in served}
-        if deployment.guest:
+        if deployment.data_name:
             confine_to_endpoints(self._served)
 
     def accept(self, listener: socket.socket) -> None:
@@ -120,7 +120,7 @@ class SessionPool:
         call = Caller(self._adapter.timeout)
         route, preferred = self._administrator.route, self._nodes[node]
         session = Session(self._adapter, route(preferred), call, model=self._deployment.model)
-        if self._deployment.guest:
+        if self._deployment.data_name:
             session.connecting = self._limits[node].connecting
         with suppress(OSError), socket.socket(fileno=descriptor) as link, link.makefile("rb") as lines:
             link.setblocking(True)  # an adapter may have set a default timeout
@@ -164,7 +164,7 @@ class SessionPool:
 
         try:
             if adapter.guest_prefix:
-                self._enter_as_guest(sessions, form, ready, call)
+                self._enter_running_system(sessions, form, ready, call)
             for session in sessions:
                 self._repeat("connect", [session], deadline, session.db)
             if form and not adapter.guest_prefix:
@@ -184,7 +184,7 @@ class SessionPool:
             session.disconnect()
         call.close()
 
-    def _enter_as_guest(
+    def _enter_running_system(
         self, sessions: Sequence[Session], form: str | None, ready: str | None, call: Caller
     ) -> None:
         """Inspect each endpoint, and set up through the first that takes it.
@@ -321,7 +321,7 @@ def main() -> None:
         sys.path[:] = first["path"]
         deployment = Deployment(**first["deployment"])
         listener = socket.socket(fileno=first["sessions"])
-        if not deployment.guest:
+        if not deployment.data_name:
             confine({address for _, _, address, _ in deployment.nodes})
         watch_connections()
         sessions = SessionPool(deployment, first["served"], output)

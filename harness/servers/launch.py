@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
-from ..support.guests import Endpoint
+from ..running.endpoints import Endpoint
 from .adapter import ServerNode, Servers
 from .builds import (
     ACCEPT,
     AT,
     describe_builds,
-    is_attached_setting,
     is_build_setting,
+    is_running_system_setting,
     plain_container,
     signal_name,
 )
@@ -56,7 +56,7 @@ class Deployment:
     timeout: float
     nodes: Sequence[tuple[str, str, str, str]] = ()
     model: str = ""
-    guest: str = ""
+    data_name: str = ""
     """The name of our data on a running system."""
     clients_per_node: int = 1
     operations: int = 0
@@ -69,12 +69,12 @@ class Deployment:
         settings = {
             name: value
             for name, value in self.settings.items()
-            if not (is_build_setting(name) or is_attached_setting(name))
+            if not (is_build_setting(name) or is_running_system_setting(name))
             and name not in (*DISK_SETTINGS, SKIP_IDLE, TRUE_TIME)
         }
         vars(adapter).update(settings=settings, workload=self.workload, timeout=self.timeout)
-        if self.guest:
-            adapter.guest_prefix = f"{self.guest}_"
+        if self.data_name:
+            adapter.guest_prefix = f"{self.data_name}_"
         if ACCEPT in self.settings:
             adapter.guest_accepts = tuple(str(self.settings[ACCEPT]).split(","))
         return adapter

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ..backends.capabilities import ATTACHED, LOCAL, NETNS, can
+from ..backends.capabilities import LOCAL, NETNS, RUNNING_SYSTEM, can
 from ..errors import UsageError
 from .adapter import Servers
 from .builds import AT, CHECK, COMPOSE, LOAD
@@ -107,7 +107,7 @@ class EndpointRoles(RoleSource):
     may_mount_unasked = False
 
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
-        from .attached.settings import pinned  # noqa: PLC0415  few runs need it
+        from ..running.settings import pinned  # noqa: PLC0415  few runs need it
 
         if not issubclass(self.system, Servers) or compose_files(self.system):
             raise UsageError(
@@ -118,27 +118,27 @@ class EndpointRoles(RoleSource):
         return pinned(settings)
 
     def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
-        from .attached.system import attached  # noqa: PLC0415  as above
+        from ..running.system import as_running_system  # noqa: PLC0415  as above
 
         del roles
-        return attached(self.system, settings)
+        return as_running_system(self.system, settings)
 
     def check_clients(self, workload: str, functions: Sequence[str]) -> None:
         if workload != "load":
             check_methods(self.system, workload, functions, needed=("connect",))
 
     def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
-        from .attached.clients import GuestClients, GuestLoad  # noqa: PLC0415  as above
+        from ..running.clients import RunningClients, RunningLoad  # noqa: PLC0415  as above
 
         if deployment.workload != "load":
-            return GuestClients(self.system, deployment)
+            return RunningClients(self.system, deployment)
         load, check = deployment.settings[LOAD], deployment.settings.get(CHECK, "")
-        return GuestLoad(options["node"], load, check, deployment.timeout, awaits_setup=False)
+        return RunningLoad(options["node"], load, check, deployment.timeout, awaits_setup=False)
 
 
 def role_source(system: type, settings: Collection[str] = ()) -> RoleSource:
     """Return the source of a system's roles. `settings` has the names of those of the run."""
-    if AT in settings or can(system, ATTACHED):
+    if AT in settings or can(system, RUNNING_SYSTEM):
         return EndpointRoles(system)
     if not compose_files(system):
         return RoleSource(system)

@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.json_text import parse
 from splitbrain.systems.topology import Up
 
-from ..backends.capabilities import ATTACHED, BUILDS, STEPS, can
+from ..backends.capabilities import BUILDS, RUNNING_SYSTEM, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
 from ..servers.builds import (
     CHECK,
     LOAD,
     PROJECT_OPTIONS,
-    is_attached_setting,
     is_build_setting,
+    is_running_system_setting,
     only_for_projects,
 )
 from ..servers.disk_model import DISK_SETTINGS
@@ -125,11 +125,11 @@ def _check_for_servers(system: type[System], setting: str, text: str) -> None:
 
 def _is_of_endpoints(system: type[System], setting: str) -> bool:
     """Return whether a setting is one of a running system. Raises UsageError if it doesn't fit the system."""
-    if not can(system, ATTACHED):
-        if is_attached_setting(setting):
+    if not can(system, RUNNING_SYSTEM):
+        if is_running_system_setting(setting):
             raise UsageError(f"--{setting.split('.')[1]} is for a running system; add --at URL.")
         return False
-    if setting.startswith("server.") and not (is_attached_setting(setting) or setting in (LOAD, CHECK)):
+    if setting.startswith("server.") and not (is_running_system_setting(setting) or setting in (LOAD, CHECK)):
         option = setting.replace("server.", "--").replace("_", "-")
         raise UsageError(f"{option} is for servers that splitbrain starts, so it can't be used with --at.")
     return setting.startswith("server.")

@@ -2,7 +2,7 @@
 
 A *trial* is two or three small transactions and the order of their turns. The steps:
 
-1. `guest` connects, looks for hazards, creates a scratch table, and learns which levels and statements the
+1. `database` connects, looks for hazards, creates a scratch table, and learns which levels and statements the
    engine has. `calibration` measures how slow they are.
 2. `trials` yields systematic trials, then random ones.
 3. `stepper` sends a trial statement by statement, and records a script and a history.

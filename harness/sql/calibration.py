@@ -16,70 +16,73 @@ from .trials import MAX_TRANSACTIONS
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guest import Guest, Side
+    from .database import Database, Side
 
 ROUNDS = 3
 BLOCK_SECONDS = 0.5
 """How much longer than its patience the server may take to report a statement that is surely blocked."""
 
 
-def calibrate(guest: Guest) -> None:
-    """Fill in `guest.blocking` and `guest.most_open`."""
-    level = next(iter(guest.levels))
-    guest.blocking.usual = _slowest_statement(guest, level)
-    if not guest.engine.in_a_file:  # a file has no pool, so there any wait is the engine's own
-        sides = [(guest.primary, level), *([(guest.replica, guest.levels[level])] if guest.replica else [])]
-        guest.most_open, side = min(
-            ((_most_open(guest, *each), each[0]) for each in sides), key=lambda x: x[0]
+def calibrate(database: Database) -> None:
+    """Fill in `database.blocking` and `database.most_open`."""
+    level = next(iter(database.levels))
+    database.blocking.usual = _slowest_statement(database, level)
+    if not database.engine.in_a_file:  # a file has no pool, so there any wait is the engine's own
+        sides = [
+            (database.primary, level),
+            *([(database.replica, database.levels[level])] if database.replica else []),
+        ]
+        database.most_open, side = min(
+            ((_most_open(database, *each), each[0]) for each in sides), key=lambda x: x[0]
         )
-        if guest.most_open < MAX_TRANSACTIONS:
-            guest.remarks.append(
-                f"{side.endpoint} lets only {guest.most_open} of our transactions be open at a time, as a "
+        if database.most_open < MAX_TRANSACTIONS:
+            database.remarks.append(
+                f"{side.endpoint} lets only {database.most_open} of our transactions be open at a time, as a "
                 f"small pool of connections does. Trials need {MAX_TRANSACTIONS}."
             )
             return
-    guest.blocking.query = _query_for_blocked(guest, level)
+    database.blocking.query = _query_for_blocked(database, level)
 
 
-def _slowest_statement(guest: Guest, level: str) -> float:
+def _slowest_statement(database: Database, level: str) -> float:
     """Return the usual seconds of the slowest kind of statement. The commit of a write is one kind."""
-    session, table = guest.primary.sessions[0], guest.table
-    samples = [each.sql(table, guest.upsert) for kind, each in SAMPLES.items() if kind in guest.kinds]
+    session, table = database.primary.sessions[0], database.table
+    samples = [each.sql(table, database.upsert) for kind, each in SAMPLES.items() if kind in database.kinds]
     rounds: list[list[float]] = []
     for _ in range(ROUNDS):
-        guest.reset(table)
+        database.reset(table)
         rounds.append([])
-        for each in (*guest.primary.begin(level), *samples, "COMMIT"):
+        for each in (*database.primary.begin(level), *samples, "COMMIT"):
             began = time.monotonic()
             with suppress(StatementError):  # a level may refuse what the strongest took
                 session.run(each)
             rounds[-1].append(time.monotonic() - began)
         session.roll_back(probe(table))
-    guest.reset(table)
+    database.reset(table)
     return float(max(map(median, zip(*rounds, strict=True))))
 
 
-def _most_open(guest: Guest, side: Side, level: str) -> int:
+def _most_open(database: Database, side: Side, level: str) -> int:
     """Open a transaction that only reads on one connection after the other, and count those that answer."""
-    opening, opened = [*side.begin(level), FINAL_READS[0].sql(guest.table)], 0
-    seconds = SLOW_SECONDS + len(opening) * guest.blocking.patience(careful=True)
+    opening, opened = [*side.begin(level), FINAL_READS[0].sql(database.table)], 0
+    seconds = SLOW_SECONDS + len(opening) * database.blocking.patience(careful=True)
     for session in side.sessions:
         answers = [session.send(each) for each in opening]
         if wait(answers, seconds).not_done or any(each.exception() for each in answers):
             break
         opened += 1
     for session in side.sessions[: opened + 1]:
-        session.roll_back(probe(guest.table))
+        session.roll_back(probe(database.table))
     return opened
 
 
-def _query_for_blocked(guest: Guest, level: str) -> str:
+def _query_for_blocked(database: Database, level: str) -> str:
     """Block one update by another, and return the first of the engine's queries that tells of it."""
-    blocking, table, (holder, waiter, third) = guest.blocking, guest.table, guest.primary.sessions
-    queries = [each for each in guest.engine.blocked if blocking.count(each, table) == 0]
+    blocking, table, (holder, waiter, third) = database.blocking, database.table, database.primary.sessions
+    queries = [each for each in database.engine.blocked if blocking.count(each, table) == 0]
     if not queries:
         return ""
-    update, begin = SAMPLES["update"].sql(table), guest.primary.begin(level)
+    update, begin = SAMPLES["update"].sql(table), database.primary.begin(level)
 
     def first_that_tells(candidates: Sequence[str]) -> str:
         deadline = time.monotonic() + BLOCK_SECONDS + blocking.patience(careful=True)

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
-from ..guests import mysql, postgresql
+from ..running.sql_servers import mysql, postgresql
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ..guests.hazards import Ask, Inspection
-    from ..support.guests import Endpoint
+    from ..running.endpoints import Endpoint
+    from ..running.hazards import Ask, Inspection
 
 CONNECT_SECONDS = 10
 WAL_BYTES = slice(18, 20)

@@ -14,11 +14,11 @@ from ..errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..support.guests import Endpoint
+    from ..running.endpoints import Endpoint
     from .engines import Engine
 
 STAND_IN = "scratch.db"
-"""Its name, in a folder that has the guest's name."""
+"""Its name, in a folder that has our data name."""
 
 
 def is_temporary(engine: Engine, endpoint: Endpoint) -> bool:
@@ -35,7 +35,7 @@ def file_of(endpoint: Endpoint) -> Path:
 
 
 @contextmanager
-def located(engine: Engine, endpoint: Endpoint, guest: str) -> Iterator[Endpoint]:
+def located(engine: Engine, endpoint: Endpoint, data_name: str) -> Iterator[Endpoint]:
     """Yield the endpoint to connect to. Of a file that is a stand-in beside it, where the engine allows."""
     if not engine.in_a_file:
         yield endpoint
@@ -44,7 +44,7 @@ def located(engine: Engine, endpoint: Endpoint, guest: str) -> Iterator[Endpoint
     if file is not None and file.exists() and not engine.can_stand_in(file):
         yield replace(endpoint, path=str(file))
         return
-    folder = (Path(tempfile.gettempdir()) if file is None else file.parent) / guest
+    folder = (Path(tempfile.gettempdir()) if file is None else file.parent) / data_name
     try:
         folder.mkdir(0o700)
     except OSError as error:

@@ -10,19 +10,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UndecidedError, UsageError
-from ..guests.hazards import Inspection
-from ..guests.leftovers import by_guest, some_of, triage
 from ..plugins import registry
-from ..support.guests import Endpoint, guest_of
-from ..support.visits import all_visits
+from ..running.endpoints import Endpoint
+from ..running.hazards import Inspection
+from ..running.leftovers import by_data_name, some_of, triage
+from ..running.names import data_name_of
+from ..running.undo import undo_records
 from .connection import Connection, StatementError
+from .database import Side
 from .files import file_of, is_stand_in, is_temporary
-from .guest import Side
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ..support.visits import Visit
+    from ..running.undo import UndoRecord
     from .engines import Engine
 
 _SCRATCH_TABLE = re.compile(r"splitbrain_[0-9a-f]{12}(_\d+)?", re.IGNORECASE)
@@ -38,43 +39,43 @@ class Cleaned(NamedTuple):
 def remove_leftovers(
     engine: Engine, endpoint: Endpoint, *, named: Collection[str] = (), accepted: Collection[str] = ()
 ) -> Cleaned:
-    """Drop the tables of each guest that is dead, and provably ours or `named`.
+    """Drop the tables of each run that is dead, if they are provably ours or `named`.
 
     Raises:
         UsageError: the endpoint can't be reached, or refuses.
         UndecidedError: a table is still there.
     """
     with ExitStack() as stack:
-        dead, live = dict[str, "Visit"](), list[str]()
-        for visit in all_visits():
-            if not visit.claim():
-                live.append(visit.guest)
+        dead, live = dict[str, "UndoRecord"](), list[str]()
+        for record in undo_records():
+            if not record.claim():
+                live.append(record.data_name)
                 continue
-            stack.callback(visit.release)
-            if visit.engine:
-                dead[visit.guest] = visit
+            stack.callback(record.release)
+            if record.engine:
+                dead[record.data_name] = record
         place = _Place(engine, endpoint, accepted, stack)
         names = place.names()
-        recorded = by_guest(names).keys() & dead.keys()
-        others = [name for name in names if guest_of(name) not in recorded]
+        recorded = by_data_name(names).keys() & dead.keys()
+        others = [name for name in names if data_name_of(name) not in recorded]
         removable, kept = triage(others, place.pulse, named=named, live=live)
         dropped = place.remove({*recorded, *removable})
-        for guest in recorded:
-            dead[guest].has_data = False
-        if rest := [name for name in place.names() if guest_of(name) in (*recorded, *removable)]:
+        for data_name in recorded:
+            dead[data_name].has_data = False
+        if rest := [name for name in place.names() if data_name_of(name) in (*recorded, *removable)]:
             kept.append(f"Left alone, because `splitbrain sql` makes no such table: {some_of(rest)}.")
         return Cleaned(dropped, kept)
 
 
-def drop_tables_of(visit: Visit) -> list[str]:
-    """Drop what a visit of this machine has left, and return its names. Raises as `remove_leftovers` does."""
-    engine = registry.find("engines", visit.engine).make()
-    endpoint = Endpoint.parse(visit.endpoints[0])
+def drop_tables_of(record: UndoRecord) -> list[str]:
+    """Drop what a run of this machine has left, and return its names. Raises as `remove_leftovers` does."""
+    engine = registry.find("engines", record.engine).make()
+    endpoint = Endpoint.parse(record.endpoints[0])
     if engine.in_a_file and not Path(endpoint.address + endpoint.path).parent.is_dir():
         return []
     with ExitStack() as stack:
-        place = _Place(engine, endpoint, visit.settings.get("accept", ()), stack)
-        return place.remove([visit.guest])
+        place = _Place(engine, endpoint, record.settings.get("accept", ()), stack)
+        return place.remove([record.data_name])
 
 
 class _Place:
@@ -95,23 +96,25 @@ class _Place:
     def names(self) -> list[str]:
         return [*self._stand_ins(), *self._tables()]
 
-    def pulse(self, guest: str) -> object:
-        """Return the rows of a guest's tables, which each trial changes. None if they lack our columns."""
+    def pulse(self, data_name: str) -> object:
+        """Return the rows of a run's tables, which each trial changes. None if they lack our columns."""
         try:
-            if folder := self._stand_ins().get(guest):
+            if folder := self._stand_ins().get(data_name):
                 return sorted((file.name, file.stat().st_mtime_ns) for file in folder.iterdir())
-            tables = self._scratch_tables([guest])
+            tables = self._scratch_tables([data_name])
             rows = [(name, self._connection().rows(f"SELECT id, k, v FROM {name}")) for name in tables]
         except (StatementError, FileNotFoundError):
             return None
         return [(name, sorted(map(str, own))) for name, own in rows] or None
 
-    def remove(self, guests: Collection[str]) -> list[str]:
-        """Remove what some guests have left, check that it is gone, and return its names."""
-        folders = {guest: folder for guest, folder in self._stand_ins().items() if guest in guests}
+    def remove(self, data_names: Collection[str]) -> list[str]:
+        """Remove what some runs have left, check that it is gone, and return its names."""
+        folders = {
+            data_name: folder for data_name, folder in self._stand_ins().items() if data_name in data_names
+        }
         for folder in folders.values():
             shutil.rmtree(folder)
-        others = set(guests).difference(folders)
+        others = set(data_names).difference(folders)
         tables = self._scratch_tables(others) if others else []
         if not tables:
             return sorted(folders)
@@ -134,7 +137,9 @@ class _Place:
 
     def _stand_ins(self) -> dict[str, Path]:
         found = self._folder.glob("splitbrain_*") if self._folder else ()
-        return {each.name: each for each in found if guest_of(each.name) == each.name and is_stand_in(each)}
+        return {
+            each.name: each for each in found if data_name_of(each.name) == each.name and is_stand_in(each)
+        }
 
     def _tables(self) -> list[str]:
         try:
@@ -142,6 +147,6 @@ class _Place:
         except StatementError as error:
             raise UsageError(f"Can't list the tables of {self._endpoint}: {error}.") from None
 
-    def _scratch_tables(self, guests: Collection[str]) -> list[str]:
+    def _scratch_tables(self, data_names: Collection[str]) -> list[str]:
         names = {name for name in self._tables() if _SCRATCH_TABLE.fullmatch(name)}
-        return sorted(name for name in names if guest_of(name) in guests)
+        return sorted(name for name in names if data_name_of(name) in data_names)

@@ -26,7 +26,7 @@ from msgspec import Struct
 from splitbrain.histories import build_history
 
 from .connection import STALL_SECONDS, StatementError
-from .guest import REPLICA_SECONDS
+from .database import REPLICA_SECONDS
 from .statements import FINAL_READS, INITIAL, SAVEPOINT, UNDO, fill, probe
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
     from .connection import Answer, Connection
-    from .guest import Guest
+    from .database import Database
     from .statements import Statement
     from .trials import Program, Schedule
 
@@ -121,7 +121,7 @@ class _Transaction:
 
 
 def step_through(
-    guest: Guest, level: str, trial: Schedule, table: str, *, careful: bool = False
+    database: Database, level: str, trial: Schedule, table: str, *, careful: bool = False
 ) -> Recording:
     """Run a trial on a table with the initial rows. A `careful` run waits longer, to be sure what blocks.
 
@@ -129,13 +129,13 @@ def step_through(
         UndecidedError: a connection is lost, or gives no answer.
         StatementError: the table can't be read afterwards.
     """
-    return _Stepper(guest, level, trial, table, careful=careful).run()
+    return _Stepper(database, level, trial, table, careful=careful).run()
 
 
 class _Stepper:
-    def __init__(self, guest: Guest, level: str, trial: Schedule, table: str, *, careful: bool) -> None:
-        self._guest, self._trial, self._table = guest, trial, table
-        self._patience = guest.blocking.patience(careful=careful)
+    def __init__(self, database: Database, level: str, trial: Schedule, table: str, *, careful: bool) -> None:
+        self._database, self._trial, self._table = database, trial, table
+        self._patience = database.blocking.patience(careful=careful)
         self._replica_seconds = REPLICA_SECONDS if careful else max(REPLICA_LAG_SECONDS, self._patience)
         self._releases: list[float] = []
         """When a transaction gave up locks."""
@@ -146,19 +146,19 @@ class _Stepper:
         self._entries: list[dict[str, Any]] = []
         self._transactions = []
         for number, program in enumerate(trial.programs):
-            side = guest.replica if guest.replica and program.only_reads else guest.primary
-            on_replica = side is guest.replica
-            sends = self._sends(program, side.begin(guest.levels[level] if on_replica else level))
+            side = database.replica if database.replica and program.only_reads else database.primary
+            on_replica = side is database.replica
+            sends = self._sends(program, side.begin(database.levels[level] if on_replica else level))
             self._transactions.append(
                 _Transaction(number, program, side.sessions[number], on_replica, deque(sends))
             )
 
     def _sends(self, program: Program, begin: list[str]) -> Iterator[_Send]:
         yield from (_Send(sql, begins=True) for sql in begin)
-        for sql in self._guest.limit_waits(LOCK_WAIT_FACTOR * self._patience):
+        for sql in self._database.limit_waits(LOCK_WAIT_FACTOR * self._patience):
             yield _Send(sql, is_shown=False, begins=True)
         for each in program.statements:
-            own = _Send(each.sql(self._table, self._guest.upsert), each, ends_turn=not each.undone)
+            own = _Send(each.sql(self._table, self._database.upsert), each, ends_turn=not each.undone)
             yield from (_Send(SAVEPOINT), own, _Send(UNDO, ends_turn=True)) if each.undone else (own,)
         yield _Send("COMMIT" if program.commits else "ROLLBACK", ends_turn=True)
 
@@ -182,7 +182,7 @@ class _Stepper:
         afterwards = self._read_finally(observer)
         script = Script(
             setup=(
-                *(each.format(table=SHOWN_TABLE) for each in self._guest.engine.create),
+                *(each.format(table=SHOWN_TABLE) for each in self._database.engine.create),
                 *fill(SHOWN_TABLE),
             ),
             connections=tuple(
@@ -196,7 +196,7 @@ class _Stepper:
     def _take_turn(self, own: _Transaction) -> None:
         """Send the statements of one turn, or the rest of one that was blocked."""
         if own.invocation is None:
-            if own.on_replica and not self._guest.await_replica(self._table, self._replica_seconds):
+            if own.on_replica and not self._database.await_replica(self._table, self._replica_seconds):
                 self._upset("the replica lagged")
             own.invocation = self._log(own.number, "invoke", "txn", [])
         while own.todo or own.blocked:
@@ -206,7 +206,7 @@ class _Stepper:
             if not answer.done():
                 own.blocked, own.releases_seen = (send, answer), len(self._releases)
                 self._show(own, send, "blocks")
-                if send.begins and not self._guest.engine.in_a_file:
+                if send.begins and not self._database.engine.in_a_file:
                     self._upset("a transaction could not begin while another was open")
                 return
             self._check_answer(own, answer, resumes=resumes)
@@ -238,7 +238,7 @@ class _Stepper:
 
     def _await(self, answers: list[Future[Answer]], patience: float) -> None:
         """Wait until each of some statements is answered, or counts as blocked."""
-        blocking = self._guest.blocking
+        blocking = self._database.blocking
         if not blocking.query:
             wait(answers, patience)
         elif wait(answers, blocking.pause).not_done and not blocking.confirm(
@@ -254,7 +254,7 @@ class _Stepper:
         if TIMED_OUT.search(error):
             self._upset("a statement timed out before the other transactions had had their turns")
         elif resumes and not CONFLICT.search(error) and not self._was_released(own):
-            self._guest.blocking.note(time.monotonic() - own.sent_at)
+            self._database.blocking.note(time.monotonic() - own.sent_at)
             self._upset("a statement was so slow that other transactions overtook it")
 
     def _was_released(self, own: _Transaction) -> bool:
@@ -262,7 +262,7 @@ class _Stepper:
         if releases := self._releases[own.releases_seen :]:
             # Unless the server has called it blocked, an answer much later shows that it was only slow.
             is_prompt = time.monotonic() - releases[-1] < max(2 * self._patience, CONTROL_SECONDS)
-            return is_prompt or bool(self._guest.blocking.query)
+            return is_prompt or bool(self._database.blocking.query)
         # The victim of a deadlock may hear of it a moment after the other has got its locks.
         return any(each.exception() for each in wait(self._blocked_answers(), self._patience).done)
 
@@ -290,7 +290,9 @@ class _Stepper:
 
     def _read_finally(self, process: int) -> list[Line]:
         self._log(process, "invoke", "final-read", [each.action() for each in FINAL_READS])
-        results = [each.result(self._guest.primary.admin.run(each.sql(self._table))) for each in FINAL_READS]
+        results = [
+            each.result(self._database.primary.admin.run(each.sql(self._table))) for each in FINAL_READS
+        ]
         reads = list(zip(FINAL_READS, results, strict=True))
         self._log(process, "ok", "final-read", [each.action(result) for each, result in reads])
         shown = reads[:1] if results[0] == results[1] else reads

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..verdict import Verdict
+    from .database import Database
     from .engines import Engine
-    from .guest import Guest
     from .stepper import Recording, Script
 
 VERSION = 1
@@ -235,7 +235,7 @@ class Surveyor:
     Each level gets `trials` trials, or a share of `seconds`: a double one if the verdict is about it.
     """
 
-    guest: Guest
+    database: Database
     where: Spec
     store: Path
     trials: float = math.inf
@@ -250,28 +250,28 @@ class Surveyor:
             UsageError: the database refuses a level that was asked for.
             UndecidedError: it stops answering.
         """
-        guest, engine = self.guest, self.guest.engine
-        chosen = [each for each in guest.levels if not levels or each in levels or each in expected]
+        database, engine = self.database, self.database.engine
+        chosen = [each for each in database.levels if not levels or each in levels or each in expected]
         by_default = [each for each in engine.levels if not levels or each in levels][-1]
         expected = expected or {by_default: engine.levels[by_default]}
-        for level in {*levels, *expected} - guest.levels.keys():
-            why = next(each for each in guest.remarks if each.startswith(level))
+        for level in {*levels, *expected} - database.levels.keys():
+            why = next(each for each in database.remarks if each.startswith(level))
             raise UsageError(f"{why} Name another level with --expect.")
         columns, deadline = [], time.monotonic() + self.seconds
         weights = [1 + (level in expected) for level in chosen]
         for place, level in enumerate(chosen):
             definition = expected.get(level, engine.levels[level])
-            known, documented = shapes(guest.kinds), engine.documented.get(level, ())
+            known, documented = shapes(database.kinds), engine.documented.get(level, ())
             column = Column(level, definition, documented, level in expected, len(known), set(known))
             share = (deadline - time.monotonic()) * weights[place] / sum(weights[place:])
             self._fill(column, time.monotonic() + share)
             self.report(column)
             columns.append(column)
-        return Survey(self.where, columns, guest.remarks)
+        return Survey(self.where, columns, database.remarks)
 
     def _fill(self, column: Column, deadline: float) -> None:
         attempts, deviations = Counter[tuple[str, bool]](), 0
-        for place, trial in enumerate(trials(self.guest.kinds, Random(self.where.seed))):
+        for place, trial in enumerate(trials(self.database.kinds, Random(self.where.seed))):
             if place < min(column.required, self.trials):
                 # A known shape may be the only one of its anomaly, so it gets more patience and attempts.
                 if any(self._try(column, trial, attempts, careful=True) for _ in range(ATTEMPTS)):
@@ -287,12 +287,12 @@ class Surveyor:
         self, column: Column, trial: Schedule, attempts: Counter[tuple[str, bool]], *, careful: bool
     ) -> bool:
         """Run a trial, and return whether it ran as planned. Otherwise it counts only with an anomaly."""
-        guest = self.guest
-        if len(trial.programs) > guest.most_open:
-            column.deviation = f"only {guest.most_open} of our transactions can be open at a time"
+        database = self.database
+        if len(trial.programs) > database.most_open:
+            column.deviation = f"only {database.most_open} of our transactions can be open at a time"
             return False
-        guest.reset(guest.table)
-        recording = step_through(guest, column.level, trial, guest.table, careful=careful)
+        database.reset(database.table)
+        recording = step_through(database, column.level, trial, database.table, careful=careful)
         finding = finding_of(recording)
         column.deviation = recording.deviation or column.deviation
         if finding or not recording.deviation:
@@ -311,7 +311,7 @@ class Surveyor:
         return not recording.deviation
 
     def _find_witness(self, column: Column, recording: Recording, finding: Finding) -> None:
-        if repeated := witness_of(self.guest, column.level, recording.trial, finding):
+        if repeated := witness_of(self.database, column.level, recording.trial, finding):
             consistency = column.definition if finding.breaks else "serializable"
             spec = replace(self.where, level=column.level, consistency=consistency)
             verdict = store_witness(self.store, spec, finding.anomaly, repeated)

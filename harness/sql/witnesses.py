@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
-    from .guest import Guest
+    from .database import Database
     from .stepper import Recording
 
 DEFINITIONS = ("read-uncommitted", "read-committed", "repeatable-read", "snapshot-isolation", "serializable")
@@ -66,30 +66,30 @@ def finding_of(recording: Recording) -> Finding | None:
     return Finding(anomaly, frozenset(each for each, order in orders.items() if order is None))
 
 
-def witness_of(guest: Guest, level: str, trial: Schedule, finding: Finding) -> Recording | None:
+def witness_of(database: Database, level: str, trial: Schedule, finding: Finding) -> Recording | None:
     """Shrink a trial, and return its run on a fresh table, or None if that doesn't show the same finding."""
 
     def shows(candidate: Schedule) -> bool:
-        guest.reset(guest.table)
-        found = finding_of(step_through(guest, level, candidate, guest.table))
+        database.reset(database.table)
+        found = finding_of(step_through(database, level, candidate, database.table))
         return found is not None and found.anomaly == finding.anomaly and found.breaks >= finding.breaks
 
     small = trial
     while shrunk := next(filter(shows, smaller(small)), None):
         small = shrunk
     for candidate in dict.fromkeys([small, trial]):
-        recording, found = repeat(guest, level, candidate, finding.anomaly)
+        recording, found = repeat(database, level, candidate, finding.anomaly)
         if found and found.anomaly == finding.anomaly and found.breaks >= finding.breaks:
             return recording
     return None
 
 
-def repeat(guest: Guest, level: str, trial: Schedule, anomaly: str) -> tuple[Recording, Finding | None]:
+def repeat(database: Database, level: str, trial: Schedule, anomaly: str) -> tuple[Recording, Finding | None]:
     """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
     runs = []
     for _ in range(ATTEMPTS):
-        with guest.fresh_table() as table:
-            recording = step_through(guest, level, trial, table, careful=True)
+        with database.fresh_table() as table:
+            recording = step_through(database, level, trial, table, careful=True)
         found = finding_of(recording)
         if found and found.anomaly == anomaly:
             return recording, found

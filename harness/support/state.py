@@ -12,6 +12,6 @@ def state_folder() -> Path:
     return (Path(home) if home else Path.home() / ".local" / "state") / "splitbrain"
 
 
-def visits_folder() -> Path:
-    """Return where runs against running systems note what they have to undo (`visits.py`)."""
+def undo_folder() -> Path:
+    """Return where runs against running systems note what they have to undo (`running/undo.py`)."""
     return state_folder() / "visits"

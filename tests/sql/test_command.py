@@ -85,10 +85,10 @@ def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain
 
 @pytest.mark.slow
 def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_path, monkeypatch):
-    from splitbrain.support.visits import Visit
+    from splitbrain.running.undo import UndoRecord
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    visit = Visit(
+    record = UndoRecord(
         "splitbrain_0123456789ab",
         "",
         ["sqlite:gone/shop.db"],
@@ -97,31 +97,32 @@ def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_
         engine="sqlite",
         was_found=True,
     )
-    visit.claim()
-    visit.save()
-    visit.release()
+    record.claim()
+    record.save()
+    record.release()
     assert splitbrain("clean").out.endswith(" is gone.\n")
     assert splitbrain("clean").out == "Nothing of ours was left.\n"
 
 
 def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
-    from splitbrain.sql.guest import visit
-    from splitbrain.support.guests import Endpoint
+    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.sql.database import open_database
 
     for mode in ("delete", "wal"):
         with closing(sqlite3.connect(shop)) as db:
             db.execute(f"PRAGMA journal_mode = {mode}")
-        with visit(SQLite(), Endpoint.parse(f"sqlite:{shop}")) as guest:
-            assert guest.primary.admin.run("PRAGMA journal_mode") == [(mode,)]
+        with open_database(SQLite(), Endpoint.parse(f"sqlite:{shop}")) as database:
+            assert database.primary.admin.run("PRAGMA journal_mode") == [(mode,)]
 
 
 def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypatch):
+    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.running.names import new_data_name
     from splitbrain.sql.leftovers import remove_leftovers
-    from splitbrain.support.guests import Endpoint, new_guest_name
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    monkeypatch.setattr("splitbrain.guests.leftovers.SILENCE_SECONDS", 0)
-    ours, with_other_columns, old = new_guest_name(), new_guest_name(), "splitbrain_202612300408"
+    monkeypatch.setattr("splitbrain.running.leftovers.SILENCE_SECONDS", 0)
+    ours, with_other_columns, old = new_data_name(), new_data_name(), "splitbrain_202612300408"
     with closing(sqlite3.connect(shop, isolation_level=None)) as db:
         for table in (ours, f"{ours}_2", f"{ours}_backup", old, f"{old}_results"):
             db.execute(f"CREATE TABLE {table} (id, k, v)")
@@ -158,11 +159,11 @@ def test_duckdb_has_write_skew_and_no_phantom(splitbrain):
 
 def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     pytest.importorskip("duckdb")
-    from splitbrain.sql.guest import visit
+    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.sql.database import open_database
     from splitbrain.sql.statements import Statement, Where
     from splitbrain.sql.trials import Program, Schedule
     from splitbrain.sql.witnesses import Finding, witness_of
-    from splitbrain.support.guests import Endpoint
 
     def skewed(read, write, v):
         own = [("count", 2, 0), ("select", read, 0), ("upsert", write, v)]
@@ -171,16 +172,16 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     trial = Schedule(
         (skewed(1, 3, 31), skewed(3, 1, 12), Program((Statement("select"),))), (0, 1) * 4 + (2, 2)
     )
-    with visit(DuckDB(), Endpoint.parse("duckdb:")) as guest:
-        small = witness_of(guest, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
-        assert witness_of(guest, "SNAPSHOT", small, Finding("G1a", frozenset())) is None
+    with open_database(DuckDB(), Endpoint.parse("duckdb:")) as database:
+        small = witness_of(database, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
+        assert witness_of(database, "SNAPSHOT", small, Finding("G1a", frozenset())) is None
     assert [[each.kind for each in own.statements] for own in small.programs] == [["select", "update"]] * 2
 
 
 def test_a_driver_without_autocommit_will_do():
+    from splitbrain.running.endpoints import Endpoint
     from splitbrain.sql import Engine
-    from splitbrain.sql.guest import visit
-    from splitbrain.support.guests import Endpoint
+    from splitbrain.sql.database import open_database
 
     class Plain(Engine):
         name, begin, in_a_file = "plain", ("BEGIN",), True
@@ -188,14 +189,14 @@ def test_a_driver_without_autocommit_will_do():
         def connect(self, endpoint):
             return sqlite3.connect(endpoint.path)
 
-    with visit(Plain(), Endpoint.parse("plain:")) as guest:
-        assert guest.kinds == {"select", "count", "insert", "update", "delete", "upsert", "savepoint"}
+    with open_database(Plain(), Endpoint.parse("plain:")) as database:
+        assert database.kinds == {"select", "count", "insert", "update", "delete", "upsert", "savepoint"}
 
 
 def test_so_will_one_that_refuses_to_commit_nothing_and_explains_itself_in_later_lines():
+    from splitbrain.running.endpoints import Endpoint
     from splitbrain.sql import Engine
-    from splitbrain.sql.guest import visit
-    from splitbrain.support.guests import Endpoint
+    from splitbrain.sql.database import open_database
 
     class Fussy(sqlite3.Connection):
         has_begun = False
@@ -217,8 +218,8 @@ def test_so_will_one_that_refuses_to_commit_nothing_and_explains_itself_in_later
                 raise sqlite3.Error("Dynamic SQL Error\n-Token unknown")
             return super().execute(db, cursor, statement)
 
-    with visit(Mine(), Endpoint.parse("mine:")) as guest:
-        assert any(remark.endswith("Dynamic SQL Error -Token unknown.") for remark in guest.remarks)
+    with open_database(Mine(), Endpoint.parse("mine:")) as database:
+        assert any(remark.endswith("Dynamic SQL Error -Token unknown.") for remark in database.remarks)
 
 
 def test_an_expectation_names_a_level_or_finds_the_engines_own():

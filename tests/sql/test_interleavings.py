@@ -5,12 +5,12 @@ import time
 
 import pytest
 
+from splitbrain.running.endpoints import Endpoint
+from splitbrain.sql.database import open_database
 from splitbrain.sql.engines import MySQL, PostgreSQL, SQLite
-from splitbrain.sql.guest import visit
 from splitbrain.sql.stepper import step_through
 from splitbrain.sql.trials import ANOMALY_OF_SHAPE
 from splitbrain.sql.witnesses import finding_of
-from splitbrain.support.guests import Endpoint
 
 from ..servers.own_servers import dead_port, proxy, servers
 
@@ -29,10 +29,12 @@ def test_a_write_that_is_overtaken_because_it_is_slow_does_not_count():
             return super().execute(db, cursor, statement)
 
     engine = Stalling()
-    with visit(engine, Endpoint.parse("sqlite:")) as guest:
-        assert not step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table, careful=True).deviation
-        engine.seconds = 0.05 + 3 * guest.blocking.patience(careful=True)
-        assert "so slow" in step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table).deviation
+    with open_database(engine, Endpoint.parse("sqlite:")) as database:
+        assert not step_through(
+            database, "SERIALIZABLE", REPEATED_READ, database.table, careful=True
+        ).deviation
+        engine.seconds = 0.05 + 3 * database.blocking.patience(careful=True)
+        assert "so slow" in step_through(database, "SERIALIZABLE", REPEATED_READ, database.table).deviation
 
 
 def test_a_timeout_counts_only_as_the_end_of_a_deadlock():
@@ -46,10 +48,10 @@ def test_a_timeout_counts_only_as_the_end_of_a_deadlock():
             return super().execute(db, cursor, statement)
 
     engine = Impatient()
-    with visit(engine, Endpoint.parse("sqlite:")) as guest:
-        engine.seconds = 0.3 + 4 * guest.blocking.patience(careful=False)
-        assert not step_through(guest, "SERIALIZABLE", LOST_UPDATE, guest.table).deviation
-        assert "timed out" in step_through(guest, "SERIALIZABLE", REPEATED_READ, guest.table).deviation
+    with open_database(engine, Endpoint.parse("sqlite:")) as database:
+        engine.seconds = 0.3 + 4 * database.blocking.patience(careful=False)
+        assert not step_through(database, "SERIALIZABLE", LOST_UPDATE, database.table).deviation
+        assert "timed out" in step_through(database, "SERIALIZABLE", REPEATED_READ, database.table).deviation
 
 
 @pytest.mark.slow
@@ -62,9 +64,9 @@ def test_slow_writes_hide_no_anomaly(postgresql, can_ask):
     port = re.search(r":(\d+)/", postgresql.url)[1]
     with servers(None) as own:
         slow = proxy(own, int(port), lambda data: 0.2 * (b"UPDATE splitbrain" in data))
-        with visit(Engine(), Endpoint.parse(postgresql.url.replace(port, str(slow)))) as guest:
-            recording = step_through(guest, "READ COMMITTED", REPEATED_READ, guest.table, careful=True)
-            assert bool(guest.blocking.query) == can_ask
+        with open_database(Engine(), Endpoint.parse(postgresql.url.replace(port, str(slow)))) as database:
+            recording = step_through(database, "READ COMMITTED", REPEATED_READ, database.table, careful=True)
+            assert bool(database.blocking.query) == can_ask
     assert (recording.deviation, finding_of(recording).anomaly) == ("", "non-repeatable-read")
 
 
@@ -84,7 +86,7 @@ def test_a_small_pool_withholds_the_pass(splitbrain, postgresql, size, untried):
 @pytest.mark.nightly
 def test_mariadb_is_found_in_a_list_of_hosts_and_tells_who_is_blocked(mariadb):
     url = "mariadb://test@127.0.0.1:{},127.0.0.1:{}/test?connect_timeout=5"
-    with dead_port() as dead, visit(MySQL(), Endpoint.parse(url.format(dead, mariadb))) as guest:
-        recording = step_through(guest, "READ COMMITTED", DIRTY_WRITE, guest.table, careful=True)
-        assert (bool(guest.blocking.query), recording.deviation) == (True, "")
+    with dead_port() as dead, open_database(MySQL(), Endpoint.parse(url.format(dead, mariadb))) as database:
+        recording = step_through(database, "READ COMMITTED", DIRTY_WRITE, database.table, careful=True)
+        assert (bool(database.blocking.query), recording.deviation) == (True, "")
     assert "blocks" in [line.comment for line in recording.script.lines]

@@ -1,4 +1,4 @@
-"""`splitbrain sql` on real servers: the known tables, pasted witnesses, and our conduct as a guest."""
+"""`splitbrain sql` on real servers: the known tables, pasted witnesses, and what we leave there."""
 
 import re
 import select
@@ -93,14 +93,14 @@ def test_a_pooler_changes_nothing(splitbrain, postgresql):
 
 
 def test_a_script_marks_where_a_statement_blocks(postgresql):
+    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.sql.database import open_database
     from splitbrain.sql.engines import PostgreSQL
-    from splitbrain.sql.guest import visit
     from splitbrain.sql.scripts import as_text
     from splitbrain.sql.stepper import step_through
-    from splitbrain.support.guests import Endpoint
 
-    with visit(PostgreSQL(), Endpoint.parse(postgresql.url)) as guest:
-        script = step_through(guest, "READ COMMITTED", SHAPES[0], guest.table, careful=True).script
+    with open_database(PostgreSQL(), Endpoint.parse(postgresql.url)) as database:
+        script = step_through(database, "READ COMMITTED", SHAPES[0], database.table, careful=True).script
     comments = [line.comment for line in script.lines if line.connection == 1]
     assert comments.index("blocks") < comments.index("goes on: 1 row")
     with ExitStack() as stack:

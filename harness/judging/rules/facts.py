@@ -80,9 +80,9 @@ class Facts:
         return self.system.workloads == (LOAD,)
 
     @property
-    def is_attached(self) -> bool:
+    def is_running_system(self) -> bool:
         """Whether the system was already running, so that its nodes are only endpoints."""
-        return any(node.is_attached for node in self.nodes.values())
+        return any(node.is_running_system for node in self.nodes.values())
 
     @property
     def recovery(self) -> int:

@@ -8,8 +8,14 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Violation
 
+from ...running.rules import (
+    MORE_TIME,
+    NOT_SEEN,
+    judge_endpoints,
+    unless_a_replica_lags,
+    with_what_clients_saw,
+)
 from ...verdict import Cause, Gate
-from .commands import MORE_TIME, NOT_SEEN, judge_endpoints, unless_a_replica_lags, with_what_clients_saw
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .gaps import remarks_on_gaps
@@ -60,7 +66,7 @@ def judge_facts(
         if not interrupted and not has_crashed:
             objections = [*objections, *judge_staying_up(facts, stay_up_time(facts))]
         checks = [check for check in checks if check.checker != CRASH_CHECK]
-        is_blind = facts.is_attached or any(node.has_hidden_children for node in facts.nodes.values())
+        is_blind = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
         if objections or not is_blind:
             checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
     has_crashed = any(check.checker == CRASH_CHECK and check.valid is False for check in checks)
@@ -75,7 +81,7 @@ def judge_facts(
     gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
 
     remarks = [*exits.remarks, *remarks_on_faults(gates)]
-    if facts.is_attached:
+    if facts.is_running_system:
         remarks.append(NOT_SEEN)
         was_late = any(gate.gate.startswith("served-") and not gate.held for gate in gates)
         if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):

@@ -20,10 +20,10 @@ from splitbrain.checkers.values import listed
 
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
+from ...running.rules import untested_commands, why_no_command_counts
 from ...verdict import Gate
 from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
-from .commands import untested_commands, why_no_command_counts
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import misses
 from .service import calm_spans

@@ -16,7 +16,7 @@ from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
 from ...runner.deployment import may_mount
 from ...runner.prepare import Prepared, RunOptions, implied_faults, prepare
-from ...servers.builds import is_attached
+from ...servers.builds import names_running_system
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -66,7 +66,7 @@ class Space:
 
 def open_space(options: RunOptions) -> Space:
     """Return the space of a search. Options that are unset are varied."""
-    if is_attached(options.settings):
+    if names_running_system(options.settings):
         raise UsageError(
             "A search starts afresh for each run, so it can't have --at; use `run` or a campaign."
         )

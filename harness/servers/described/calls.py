@@ -19,7 +19,7 @@ from .templates import arguments, fill
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...support.guests import Endpoint
+    from ...running.endpoints import Endpoint
     from .form import Answer, Call
 
 MAX_QUOTED_CHARS = 200

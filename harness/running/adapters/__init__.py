@@ -1,0 +1,1 @@
+"""The built-in adapters on a running system. `ADAPTERS` in `running/system.py` lists them."""

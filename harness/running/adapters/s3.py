@@ -1,0 +1,155 @@
+"""A store that speaks S3 with `--at`: https://KEY_ID:SECRET@HOST/BUCKET?region=REGION&cacert=FILE."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from botocore.exceptions import ClientError
+
+from splitbrain.running.hazards import BUCKET_REPLICATION, CHANGE_FEED, OBJECT_LOCK, UNDELETABLE, Inspection
+from splitbrain.servers import ServerNode
+from splitbrain.servers.adapter import HEARTBEAT_KEY
+from splitbrain.servers.s3 import S3Servers
+
+LARGEST_BYTES = 100_000
+OF_OBJECTS = {"cold_keys": 20, "largest": LARGEST_BYTES}
+FORBIDDEN, ABSENT = 403, (400, 404, 405, 501)
+"""HTTP statuses. Stores differ in how they say that they lack a feature."""
+NOTIFICATIONS = ("TopicConfigurations", "QueueConfigurations", "LambdaFunctionConfigurations")
+
+
+class RunningS3(S3Servers):
+    """It uses a bucket that exists, and small objects. Credentials come from the URL alone."""
+
+    schemes = ("http", "https")
+    defaults = {
+        **S3Servers.defaults,
+        "workload_options": {
+            **S3Servers.defaults["workload_options"],
+            **dict.fromkeys(("objects", "plain-objects"), OF_OBJECTS),
+        },
+    }
+
+    def connect(self, node: ServerNode, timeout: float) -> Any:
+        assert node.endpoint is not None
+        endpoint = node.endpoint
+        if not (endpoint.user and endpoint.database):
+            raise ValueError("the URL needs a key's ID and a bucket, as in https://KEY_ID@HOST/BUCKET")
+        self.bucket = endpoint.database.strip("/")
+        host = f"[{node.address}]" if ":" in node.address else node.address
+        db = self._session.create_client(
+            "s3", endpoint.options.get("region", "us-east-1"), config=self._config(timeout),
+            endpoint_url=f"{endpoint.scheme}://{host}:{node.port}", verify=endpoint.options.get("cacert"),
+            aws_access_key_id=endpoint.user, aws_secret_access_key=endpoint.password,
+        )  # fmt: skip
+        db.list_objects_v2(Bucket=self.bucket, Prefix=self.guest_prefix, MaxKeys=1)
+        return db
+
+    def inspect_as_guest(self, db: Any, inspection: Inspection) -> None:
+        with inspection.looking_for(OBJECT_LOCK, "whether the bucket locks new objects"):
+            lock = self._configuration(db.get_object_lock_configuration).get("ObjectLockConfiguration", {})
+            if retention := lock.get("Rule", {}).get("DefaultRetention"):
+                unit = "Years" if retention.get("Years") else "Days"
+                time = f"{retention[unit]} {unit.lower()[: -1 if retention[unit] == 1 else None]}"
+                inspection.found(OBJECT_LOCK, f"the bucket would lock each of our objects for {time}")
+        with inspection.looking_for(BUCKET_REPLICATION, "whether the bucket is replicated"):
+            rules = self._configuration(db.get_bucket_replication).get("ReplicationConfiguration", {})
+            if any(rule["Status"] == "Enabled" and self._covers(rule) for rule in rules.get("Rules", ())):
+                harm = "a replication rule would copy our objects to where we can't remove them"
+                inspection.found(BUCKET_REPLICATION, harm)
+        with inspection.looking_for(CHANGE_FEED, "whether the bucket sends notifications"):
+            targets = self._configuration(db.get_bucket_notification_configuration)
+            rules = [rule for kind in NOTIFICATIONS for rule in targets.get(kind, ())]
+            if "EventBridgeConfiguration" in targets or any(map(self._covers, rules)):
+                inspection.found(CHANGE_FEED, "the bucket would send a notification for each of our objects")
+        if not inspection.is_refused:  # even a deletion of nothing may be notified
+            self._check_right_to_delete(db, inspection)
+
+    def _check_right_to_delete(self, db: Any, inspection: Inspection) -> None:
+        """Delete a key that doesn't exist, in a way that leaves no delete marker."""
+        has_versions, nothing = None, {"Bucket": self.bucket, "Key": f"{self.guest_prefix}nothing"}
+        with inspection.looking_for(UNDELETABLE, "whether the bucket keeps versions"):
+            has_versions = "Status" in self._configuration(db.get_bucket_versioning)
+        try:
+            if has_versions:
+                db.list_object_versions(Bucket=self.bucket, Prefix=self.guest_prefix, MaxKeys=1)
+                db.delete_object(**nothing, VersionId="null")
+            elif has_versions is not None:
+                db.delete_object(**nothing)
+        except ClientError as error:
+            if _status(error) == FORBIDDEN:
+                what = "list and delete versions" if has_versions else "delete objects"
+                inspection.found(UNDELETABLE, f"this key may not {what}, so all that we write would stay")
+
+    def _configuration(self, get: Callable[..., Any]) -> Any:
+        """Return a part of the bucket's configuration, which is empty if the bucket or the store lacks it."""
+        try:
+            return get(Bucket=self.bucket)
+        except ClientError as error:
+            if _status(error) in ABSENT:
+                return {}
+            raise
+
+    def _covers(self, rule: Mapping[str, Any]) -> bool:
+        """Return whether a rule's filter lets our keys through. They have no tags and no extension."""
+        own = rule.get("Filter", {})
+        own = {**own, **own.get("And", {})}
+        of_keys = {each["Name"].lower(): each["Value"] for each in own.get("Key", {}).get("FilterRules", ())}
+        prefix = of_keys.get("prefix") or own.get("Prefix") or rule.get("Prefix") or ""
+        has_tags = own.get("Tags") or own.get("Tag", {}).get("Key")
+        return self.guest_prefix.startswith(prefix) and not has_tags and "." not in of_keys.get("suffix", "")
+
+    def form(self, dbs: Sequence[Any]) -> None:
+        self.ready(dbs[0])
+
+    def write_guest_heartbeat(self, db: Any, number: int) -> None:
+        db.put_object(Bucket=self.bucket, Key=self.guest_prefix + HEARTBEAT_KEY, Body=str(number).encode())
+
+    def read_guest_heartbeat(self, db: Any) -> Any:
+        return db.head_object(Bucket=self.bucket, Key=self.guest_prefix + HEARTBEAT_KEY)["ETag"]
+
+    def guest_names(self, db: Any) -> list[str]:
+        prefix = self.guest_prefix or "splitbrain_"
+        objects = self._listed(db, "list_objects_v2", prefix, "Contents")
+        return [entry["Key"] for entry in (*objects, *self._versions(db, prefix), *self._uploads(db, prefix))]
+
+    def remove_guest(self, db: Any) -> None:
+        # What can't be deleted, such as a locked version, is found by `guest_names` afterwards.
+        versions = self._versions(db, self.guest_prefix)
+        for entry in versions:
+            with suppress(ClientError):
+                db.delete_object(Bucket=self.bucket, Key=entry["Key"], VersionId=entry["VersionId"])
+        for entry in self._uploads(db, self.guest_prefix):
+            with suppress(ClientError):
+                db.abort_multipart_upload(Bucket=self.bucket, Key=entry["Key"], UploadId=entry["UploadId"])
+        versioned = {entry["Key"] for entry in versions if entry["VersionId"] != "null"}
+        for entry in list(self._listed(db, "list_objects_v2", self.guest_prefix, "Contents")):
+            if entry["Key"] in versioned:
+                continue  # this would only hide it behind a delete marker
+            if db.delete_object(Bucket=self.bucket, Key=entry["Key"]).get("DeleteMarker"):
+                raise PermissionError("the bucket keeps versions, which this key may not list")
+
+    def _versions(self, db: Any, prefix: str) -> list[Mapping[str, Any]]:
+        return self._listed_if_possible(db, "list_object_versions", prefix, "Versions", "DeleteMarkers")
+
+    def _uploads(self, db: Any, prefix: str) -> list[Mapping[str, Any]]:
+        return self._listed_if_possible(db, "list_multipart_uploads", prefix, "Uploads")
+
+    def _listed_if_possible(self, db: Any, call: str, prefix: str, *parts: str) -> list[Mapping[str, Any]]:
+        try:
+            return list(self._listed(db, call, prefix, *parts))
+        except ClientError as error:
+            if _status(error) in (FORBIDDEN, *ABSENT):  # not every store or key can list these
+                return []
+            raise
+
+    def _listed(self, db: Any, call: str, prefix: str, *parts: str) -> Iterator[Mapping[str, Any]]:
+        for page in db.get_paginator(call).paginate(Bucket=self.bucket, Prefix=prefix):
+            # A store that ignores the prefix must not get its owner's objects deleted.
+            yield from (
+                entry for part in parts for entry in page.get(part, ()) if entry["Key"].startswith(prefix)
+            )
+
+
+def _status(error: ClientError) -> int:
+    return int(error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0))

@@ -1,0 +1,223 @@
+"""Removes our data from a running system, by its adapter: `python -m splitbrain.running.cleaning`.
+
+That is a process of its own, so it can be given a time limit, and be kept to the endpoints as clients are.
+It reads one JSON object, and prints one.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import time
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ..plugins import registry
+from ..servers.adapter import Failed, Servers
+from ..servers.clients import without_proxies
+from ..servers.launch import Deployment, error_text
+from ..servers.sessions import Caller, Session
+from .confinement import confine_to_endpoints
+from .endpoints import scrubber
+from .leftovers import some_of, triage
+from .settings import endpoints_of
+from .system import ROLE, as_running_system
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from .undo import UndoRecord
+
+CALL_SECONDS, TOTAL_SECONDS = 10.0, 120.0
+FOLLOW_SECONDS, POLL_SECONDS = 5.0, 0.1
+"""How long a replica may take to follow the removal, and how often it is asked."""
+
+
+@dataclass
+class Removal:
+    """What became of some runs' data."""
+
+    removed: list[str] = field(default_factory=list)
+    """The names of the data that was there, and is gone from each endpoint that takes writes."""
+    failures: list[str] = field(default_factory=list)
+    """Sentences on what should be gone, and may not be."""
+    kept: list[str] = field(default_factory=list)
+    """Sentences on what stays and needs no second attempt: a live run's data, or a late replica's copy."""
+    was_found: bool = False
+    """Whether any endpoint had some of the data, and took its removal."""
+    is_checked: bool = True
+    """False if the adapter can't list its data."""
+    is_possible: bool = True
+    """Whether the adapter has the means to remove anything."""
+
+
+def remove_data(record: UndoRecord, keys: Sequence[Any] | None = None) -> Removal:
+    """Remove the data of a record. `keys` are for an adapter that can only delete."""
+    known = {} if keys is None else {"keys": list(keys)}
+    return _ask(record.system, record.settings, {"data_name": record.data_name, **known})
+
+
+def remove_leftovers(
+    system: str, settings: Mapping[str, Any], *, named: Collection[str], live: Collection[str]
+) -> Removal:
+    """Remove the data of any run that is dead, if it is provably ours or `named`."""
+    return _ask(system, settings, {"data_name": "", "named": list(named), "live": list(live)})
+
+
+def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> Removal:
+    endpoints = endpoints_of(settings)
+    nodes = [(f"n{number}", ROLE, each.host, "") for number, each in enumerate(endpoints, start=1)]
+    deployment = Deployment(system, "", settings, CALL_SECONDS, nodes)
+    try:
+        done = subprocess.run(  # noqa: S603  this Python, and this module
+            [sys.executable, "-P", "-m", f"{__package__}.cleaning"],
+            input=json.dumps({**order, "deployment": asdict(deployment), "path": sys.path}),
+            env=without_proxies(),
+            capture_output=True,
+            text=True,
+            timeout=TOTAL_SECONDS,
+            start_new_session=True,
+            check=False,
+        )
+        return Removal(**json.loads(done.stdout))
+    except subprocess.TimeoutExpired:
+        return Removal(failures=[f"Removing it took more than {TOTAL_SECONDS:g} s."])
+    except ValueError:
+        last = scrubber(endpoints)(done.stderr).strip().rpartition("\n")[2]
+        return Removal(failures=[f"Removing it failed: {last.removesuffix('.')}."])
+
+
+class _Cleaner:
+    """Cleans through each endpoint: after a promotion, each may have a copy of its own."""
+
+    def __init__(self, system: type[Servers], deployment: Deployment) -> None:
+        self._adapter: Any = deployment.adapter(system)
+        self._call = Caller(CALL_SECONDS)
+        self._sessions = [Session(self._adapter, node, self._call) for node in deployment.cluster(system)]
+        self.removal = Removal(is_checked=system.guest_names is not Servers.guest_names)
+
+    def remove_leftovers(self, *, named: Collection[str], live: Collection[str]) -> None:
+        names: list[str] = []
+        for session in list(self._sessions):
+            with self._noting_errors(session, "Looking for our data"):
+                names += self._call(self._adapter.guest_names, session.db())
+        removable, kept = triage(names, self._pulse, named=named, live=live)
+        self.removal.kept += kept
+        for data_name in removable:
+            self.remove(data_name, ())
+
+    def remove(self, data_name: str, keys: Sequence[Any]) -> None:
+        self._adapter.guest_prefix = f"{data_name}_"
+        removal, known_failures = self.removal, len(self.removal.failures)
+        cleaned, refusals = list[Session](), dict[Session, str]()
+        for session in list(self._sessions):
+            with self._noting_errors(session, "Removing it"):
+                try:
+                    if not removal.is_checked or self._names(session):
+                        self._remove_through(session, keys)
+                        cleaned.append(session)
+                except Failed as error:  # a replica refuses, and follows its primary
+                    refusals[session] = self._sentence(session, "Removing it", error)
+        removal.was_found |= bool(cleaned)
+        if not cleaned:
+            removal.failures += refusals.values()
+        elif removal.is_checked:
+            self._check_removal(data_name, replicas=refusals.keys())
+        if cleaned and len(removal.failures) == known_failures:
+            removal.removed.append(data_name)
+
+    def close(self) -> None:
+        for session in self._sessions:
+            session.disconnect()
+
+    def _remove_through(self, session: Session, keys: Sequence[Any]) -> None:
+        adapter = self._adapter
+        if type(adapter).remove_guest is not Servers.remove_guest:
+            self._call(adapter.remove_guest, session.db())
+            return
+        for key in keys:
+            self._call(adapter.delete, session.db(), adapter.guest_prefix + key)
+
+    def _check_removal(self, data_name: str, replicas: Collection[Session]) -> None:
+        deadline = time.monotonic() + FOLLOW_SECONDS
+        for session in list(self._sessions):
+            with self._noting_errors(session, f"Checking that {data_name}_* is gone"):
+                while (left := self._names(session)) and time.monotonic() < deadline:
+                    time.sleep(POLL_SECONDS)
+                if left and session in replicas:
+                    self.removal.kept.append(
+                        f"The replica {session.node.endpoint} has {some_of(left)} until it has caught up."
+                    )
+                elif left:
+                    self.removal.failures.append(f"{session.node.endpoint} still has {some_of(left)}.")
+
+    def _names(self, session: Session) -> set[str]:
+        names = self._call(self._adapter.guest_names, session.db())
+        return {name for name in names if name.lower().startswith(self._adapter.guest_prefix)}
+
+    def _pulse(self, data_name: str) -> object:
+        self._adapter.guest_prefix = f"{data_name}_"
+        beats = set()
+        for session in self._sessions:
+            with suppress(Exception):  # it has no such table, or this endpoint is a secondary
+                beats.add(self._call(self._adapter.read_guest_heartbeat, session.db()))
+        return beats - {None} or None
+
+    @contextmanager
+    def _noting_errors(self, session: Session, doing: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  of any client library
+            self.removal.failures.append(self._sentence(session, doing, error))
+            if not session.is_connected:  # a second attempt with a wrong password may lock the account
+                self._sessions.remove(session)
+            session.disconnect()
+
+    def _sentence(self, session: Session, doing: str, error: Exception) -> str:
+        endpoint = session.node.endpoint
+        assert endpoint is not None
+        return f"{doing} through {endpoint} failed: {error_text(error, endpoint.scrub).removesuffix('.')}."
+
+
+def _clean(order: Mapping[str, Any]) -> Removal:
+    deployment = Deployment(**order["deployment"])
+    system = as_running_system(registry.find("systems", deployment.reference).value, deployment.settings)
+    confine_to_endpoints(deployment.cluster(system))
+    if failure := _why_unable(system, order):
+        return Removal(failures=[failure], is_possible=False)
+    cleaner = _Cleaner(system, deployment)
+    if order["data_name"]:
+        cleaner.remove(order["data_name"], order.get("keys", ()))
+    else:
+        cleaner.remove_leftovers(named=order["named"], live=order["live"])
+    cleaner.close()
+    return cleaner.removal
+
+
+def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
+    can_clean = system.remove_guest is not Servers.remove_guest
+    if not order["data_name"] and not (can_clean and system.guest_names is not Servers.guest_names):
+        return f"To find leftovers, the adapter {system.name} needs `guest_names` and `remove_guest`."
+    delete = getattr(system, "delete", None)  # a task or a fault of that name is no operation
+    can_delete = callable(delete) and not any(name.startswith("splitbrain_") for name in dir(delete))
+    if not can_clean and not (can_delete and "keys" in order):
+        methods = "`remove_guest`" if can_delete else "`remove_guest` or `delete`"
+        return f"To remove it, the adapter {system.name} needs {methods}."
+    return ""
+
+
+def main() -> None:
+    output = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)  # what an adapter prints is no part of the answer
+    order = json.load(sys.stdin)
+    sys.path[:] = order["path"]
+    json.dump(asdict(_clean(order)), output)
+    output.flush()
+    os._exit(0)  # without waiting for a library's threads
+
+
+if __name__ == "__main__":
+    main()

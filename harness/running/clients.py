@@ -1,0 +1,64 @@
+"""The clients of a running system: an adapter's sessions, or `--load`."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from ..servers.clients import AdapterClients
+from ..servers.compose.load import LoadClients
+from .endpoints import scrubber
+from .placement import Endpoints
+from .settings import endpoints_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..backends.process_cluster import ProcessCluster
+
+
+class RunningClients(AdapterClients):
+    """Clients that report their keys to `Endpoints`, which removes them after the run."""
+
+    def open(self, cluster: ProcessCluster) -> None:
+        assert isinstance(cluster.placement, Endpoints)
+        self._keys: set[str] = set()
+        self._endpoints = cluster.placement
+        self._endpoints.written_keys = lambda: sorted(self._keys)
+        super().open(cluster)
+
+    def _told(self, message: dict[str, Any]) -> None:
+        if "connected" in message:
+            self._endpoints.remarks = tuple(message["connected"])
+            self._endpoints.note_data()
+            self._pipe.write({"set_up": True})
+        elif "refused" in message:
+            self._endpoints.note_refusal()
+        else:
+            super()._told(message)
+
+    def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
+        if isinstance(body["key"], str):  # no other has our prefix
+            self._keys.add(body["key"])
+        super().send(client, dest, body)
+
+    def last_words(self) -> str:
+        return scrubber(endpoints_of(self._deployment.settings))(super().last_words())
+
+    def close(self) -> None:
+        """Also take the passwords out of what the adapter and its library have printed."""
+        was_open = self._process is not None
+        super().close()
+        with suppress(FileNotFoundError):
+            if was_open:
+                text = self._log.read_text(encoding="utf-8", errors="replace")
+                self._log.write_text(
+                    scrubber(endpoints_of(self._deployment.settings))(text), encoding="utf-8"
+                )
+
+
+class RunningLoad(LoadClients):
+    """`--load` and `--check`. They reach the endpoints directly, so nobody sees whether they use them."""
+
+    def _check_use(self) -> None:
+        """Do nothing."""

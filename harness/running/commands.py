@@ -1,0 +1,166 @@
+"""Runs the user's shell commands on this machine: those of a fault with its probe, and `--load`."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import tempfile
+import time
+from contextlib import suppress
+from threading import Event, Thread
+from typing import TYPE_CHECKING, Any
+
+from ..agent.node_process import describe_exit
+from .endpoints import HIDDEN, PASSWORD
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+    from pathlib import Path
+
+    from .settings import Commands
+
+MAX_OUTPUT_CHARACTERS = 2_000
+"""Of the end of a command's output, in the run's record. The log has all of it."""
+POLL_SECONDS = 0.01
+PROBE_SECONDS, PROBE_PAUSE_SECONDS = 1.0, 0.25
+"""A command may return before it has an effect, so an unchanged probe is asked again for a moment."""
+BASELINE_SECONDS = 3 * PROBE_SECONDS
+"""How long the probes are watched before the first fault. One that changes by itself more seldom than that
+looks like a fault's effect at most one time in three."""
+
+
+class Shell:
+    """Runs commands in a folder, with some more variables. `scrub` takes passwords out of their output."""
+
+    def __init__(
+        self,
+        folder: str,
+        environment: Mapping[str, str],
+        password: str,
+        scrub: Callable[[object], str],
+        log: Path | None,
+    ) -> None:
+        self._folder, self._scrub, self._log = folder, scrub, log
+        inherited = {name: value for name, value in os.environ.items() if name != HIDDEN}
+        self._environment = {**inherited, **environment, **({PASSWORD: password} if password else {})}
+
+    def run(self, command: str, timeout: float, cancelled: Event | None = None) -> dict[str, Any]:
+        """Return a command's exit `code`, `status` in words and `output`.
+
+        The code is None if it timed out, was cancelled or could not start.
+        """
+        # A file, since what the command starts in the background may keep its output open.
+        with tempfile.TemporaryFile() as output:
+            try:
+                process = subprocess.Popen(  # noqa: S603  the user's own command
+                    ["/bin/sh", "-c", command],
+                    stdin=subprocess.DEVNULL,
+                    stdout=output,
+                    stderr=output,
+                    cwd=self._folder,
+                    env=self._environment,
+                    start_new_session=True,  # Ctrl-C must not stop it half way
+                )
+            except (OSError, ValueError) as error:
+                return {"code": None, "status": f"the error {error}", "output": ""}
+            code = _wait(process, timeout, cancelled)
+            output.seek(0)
+            text = self._scrub(output.read().decode(errors="replace")).strip()
+        if code is not None:
+            status = describe_exit(code)
+        elif cancelled is not None and cancelled.is_set():
+            status = "the end of the run"
+        else:
+            status = f"a timeout of {timeout:g} s"
+        if self._log is not None:
+            with suppress(OSError), self._log.open("a", encoding="utf-8") as log:
+                log.write(f"{time.strftime('%FT%T')} $ {command}\n{text}".rstrip() + f"\n({status})\n")
+        return {"code": code, "status": status, "output": text[-MAX_OUTPUT_CHARACTERS:]}
+
+
+def _wait(process: subprocess.Popen[bytes], timeout: float, cancelled: Event | None) -> int | None:
+    deadline = time.monotonic() + timeout
+    try:
+        while (
+            process.poll() is None and time.monotonic() < deadline and not (cancelled and cancelled.is_set())
+        ):
+            time.sleep(POLL_SECONDS)
+        return process.poll()
+    finally:
+        if process.returncode is None:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+
+class ProbeBaseline:
+    """Asks probes from the start of a run until its first fault, to find those that change by themselves."""
+
+    def __init__(self, probes: Mapping[str, Commands], shell: Shell, cancelled: Event) -> None:
+        self._shell, self._cancelled = shell, cancelled
+        self._is_needed = Event()
+        self._unsteady: set[str] = set()
+        self.threads = [Thread(target=self._watch, args=each, daemon=True) for each in probes.items()]
+        for thread in self.threads:
+            thread.start()
+
+    def is_steady(self, name: str) -> bool:
+        """Return whether the probe of a fault has kept its answer. The first call ends the baseline."""
+        self._is_needed.set()
+        for thread in self.threads:
+            thread.join()
+        return name not in self._unsteady
+
+    def _watch(self, name: str, commands: Commands) -> None:
+        first, began = ask(commands, self._shell, self._cancelled), time.monotonic()
+        while not self._cancelled.wait(PROBE_PAUSE_SECONDS):
+            watched = time.monotonic() - began
+            if ask(commands, self._shell, self._cancelled) != first:
+                self._unsteady.add(name)
+                return
+            if watched >= BASELINE_SECONDS and self._is_needed.is_set():
+                return
+
+
+def ask(commands: Commands, shell: Shell, cancelled: Event) -> str:
+    """Return the answer of a fault's probe: its output, and how it ended if it failed."""
+    assert commands.probe is not None
+    outcome = shell.run(commands.probe, commands.timeout, cancelled)
+    output: str = outcome["output"]
+    return output if outcome["code"] == 0 else f"{outcome['status']}: {output}".removesuffix(": ")
+
+
+def begin(commands: Commands, shell: Shell, cancelled: Event, *, is_steady: bool) -> dict[str, Any]:
+    """Begin a fault, and return the outcome of its command.
+
+    With a probe, that also has its answer `before`, its `answer` afterwards and whether it has `changed`, or
+    only that the probe is `unsteady`.
+    """
+    has_probe = commands.probe is not None and is_steady
+    before = ask(commands, shell, cancelled) if has_probe else ""
+    if cancelled.is_set():
+        return {"code": None, "status": "the end of the run", "output": ""}
+    outcome = shell.run(commands.begin, commands.timeout, cancelled)
+    if not has_probe:
+        return outcome if is_steady else outcome | {"unsteady": True}
+    deadline = time.monotonic() + PROBE_SECONDS
+    while (answer := ask(commands, shell, cancelled)) == before and time.monotonic() < deadline:
+        time.sleep(PROBE_PAUSE_SECONDS)
+    return outcome | {
+        "before": before,
+        "answer": answer,
+        "changed": answer != before and not cancelled.is_set(),
+    }
+
+
+def end(commands: Commands, shell: Shell) -> dict[str, Any]:
+    """Run a fault's ending command, which nothing cancels. Without one, the outcome says that it `lasts`."""
+    if commands.end is None:
+        return {"code": 0, "status": "nothing to undo", "output": "", "lasts": True}
+    return shell.run(commands.end, commands.timeout)
+
+
+def failure_of(command: str, outcome: Mapping[str, Any]) -> str:
+    """Say how a command failed, without a full stop."""
+    return f"`{command}` ended with {outcome['status']}: {outcome['output']}".rstrip(":. ")

@@ -1,0 +1,63 @@
+"""Bounds the connections that clients leave behind at one endpoint when their operations time out.
+
+Each timeout brings a new session. Without a bound, a server that hangs would get a new connection from each
+client every few seconds, until its owner's application is refused.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import contextmanager
+from threading import Lock
+from typing import TYPE_CHECKING
+
+from ..servers.adapter import AT_CONNECTION_LIMIT, Failed
+from ..servers.sessions import BACKOFF_SECONDS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ..servers.sessions import Session
+
+CONNECTIONS_PER_CLIENT = 2
+"""The one in use, and one whose operation has timed out."""
+
+
+class ConnectionLimit:
+    """The calls that hang at one endpoint, which has so many `clients`."""
+
+    def __init__(self, clients: int) -> None:
+        self._clients = clients
+        self._deadlines: dict[Session, float] = {}
+        self._is_silent = False
+        """Whether the last attempt to connect has timed out."""
+        self._dialling = Lock()
+
+    @contextmanager
+    def counting(self, session: Session, seconds: float) -> Iterator[None]:
+        """Count a call that may take some `seconds`."""
+        self._deadlines[session] = time.monotonic() + seconds
+        try:
+            yield
+        finally:
+            del self._deadlines[session]
+
+    @contextmanager
+    def connecting(self, seconds: float) -> Iterator[None]:
+        """Allow an attempt to connect, which may take some `seconds`, or raise `Failed`."""
+        began = time.monotonic()
+        if sum(deadline < began for deadline in list(self._deadlines.values())) >= self._clients:
+            time.sleep(min(BACKOFF_SECONDS, seconds / 2))
+            raise Failed(AT_CONNECTION_LIMIT)
+        # A frozen server queues each attempt, and accepts them all at once when it wakes.
+        takes_turns = self._is_silent
+        if takes_turns and not self._dialling.acquire(timeout=seconds / 2):
+            raise Failed("another client is still trying to connect")
+        began, is_connected = time.monotonic(), False
+        try:
+            yield
+            is_connected = True
+        finally:
+            self._is_silent = not is_connected and time.monotonic() - began > seconds / 4
+            if takes_turns:
+                self._dialling.release()

@@ -1,0 +1,98 @@
+"""Decides which data at an endpoint may be removed, when no record on this machine vouches for it.
+
+Data is removed if it is provably ours, and its run is dead:
+
+    its name has the check digits of `new_data_name`,
+    it has a *pulse*, which is something that only we write, and that a live run keeps changing,
+    and that pulse has stood still for `SILENCE_SECONDS`.
+
+Releases up to 0.6.0 made names without check digits. Such data is removed only if the user names it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import UsageError
+from .names import data_name_of, has_check_digits
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable
+
+OPTION = "--name"
+SILENCE_SECONDS = 8.0
+"""A run writes its heartbeat once a second, but may first have to give up on an endpoint or two."""
+SAMPLE_SECONDS = 0.05
+NAMES_SHOWN = 3
+
+
+class Triage(NamedTuple):
+    """The names of the data that may be removed, and a sentence on each of the others."""
+
+    removable: list[str]
+    kept: list[str]
+
+
+def by_data_name(names: Iterable[str]) -> dict[str, list[str]]:
+    """Group the tables or keys whose names have the form of ours."""
+    grouped = defaultdict(list)
+    for name in sorted(set(names)):
+        if data_name := data_name_of(name):
+            grouped[data_name].append(name)
+    return dict(grouped)
+
+
+def data_names_in(words: Iterable[str]) -> list[str]:
+    """Return the data names that the values of `--name` mean. Raises UsageError."""
+    data_names = []
+    for word in words:
+        data_names.append(data_name_of(word.rstrip("_*")))
+        if not data_names[-1]:
+            raise UsageError(f"{OPTION} takes splitbrain_ and twelve hexadecimal digits, not {word!r}.")
+    return data_names
+
+
+def some_of(names: Collection[str]) -> str:
+    """Return the first few names, and how many more there are."""
+    more = f" and {len(names) - NAMES_SHOWN:,} more" if len(names) > NAMES_SHOWN else ""
+    return ", ".join(sorted(names)[:NAMES_SHOWN]) + more
+
+
+def triage(
+    names: Iterable[str], pulse: Callable[[str], object], *, named: Collection[str], live: Collection[str]
+) -> Triage:
+    """Sort out some tables or keys. `pulse` returns that of a data name, or None if it has none.
+
+    `named` are the data names that the user vouches for, and `live` those of runs that are known to go on.
+    """
+    found = by_data_name(names)
+    candidates = [each for each in found if each not in live and (each in named or has_check_digits(each))]
+    first = {data_name: pulse(data_name) for data_name in candidates}
+    changed = _changing({data_name: value for data_name, value in first.items() if value is not None}, pulse)
+    removable, kept = [], []
+    for data_name, own in found.items():
+        if data_name in live or data_name in changed:
+            kept.append(f"Left alone, because its run is still going on: {some_of(own)}.")
+        elif data_name in named or first.get(data_name) is not None:
+            removable.append(data_name)
+        else:
+            kept.append(
+                f"Left alone, because only its name looks like ours: {some_of(own)}. If an earlier release "
+                f"has left it, add {OPTION} {data_name}."
+            )
+    return Triage(removable, kept)
+
+
+def _changing(first: dict[str, object], pulse: Callable[[str], object]) -> set[str]:
+    changed: set[str] = set()
+    deadline = time.monotonic() + SILENCE_SECONDS
+    while len(changed) < len(first) and time.monotonic() < deadline:
+        time.sleep(SAMPLE_SECONDS)
+        changed |= {
+            data_name
+            for data_name, value in first.items()
+            if data_name not in changed and pulse(data_name) != value
+        }
+    return changed

@@ -1,0 +1,262 @@
+"""A fault that is the user's command counts only on evidence: its probe's answer changed, or clients saw it.
+
+A *fault* has a name, and several *occurrences* in a run. An occurrence took effect if its command succeeded,
+and during it
+
+    its probe gave another answer than just before (`running/commands.py` asks it), or
+    operations failed that otherwise work, or
+    operations worked that had been refused, as on a standby that is promoted, or
+    operations hung, as on a server that is frozen.
+
+Each of these may happen once by chance, or be left over from another fault. So a fault was *tested* only if
+most of its occurrences took effect. The exception is one that can happen only once, such as a promotion: it
+has no ending command, and the change that its first occurrence made has lasted.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from itertools import takewhile
+from operator import attrgetter
+from statistics import median
+from typing import TYPE_CHECKING, Any
+
+from msgspec import structs
+
+from splitbrain.checkers.values import listed
+
+from ..judging.rules.attempts import Track, commonest_errors
+from ..judging.rules.facts import Span
+from ..judging.rules.objections import Doubt
+from ..judging.rules.shares import Share, chance_of_rise
+from ..judging.rules.thresholds import (
+    ANSWERS_BESIDE_A_HANG,
+    CLEAR_RISE,
+    HANG_FACTOR,
+    MIN_HANG,
+    MIN_REFUSALS,
+    MIN_WINDOW,
+    SETTLE,
+    STALL_FACTOR,
+)
+from ..verdict import Cause
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..faults.occurrence import FaultRecord
+    from ..judging.rules.attempts import Attempt
+    from ..judging.rules.facts import Facts
+
+NOT_SEEN = (
+    "Not seen, since the system was already running: its crashes, its logs, and the single nodes behind an "
+    "endpoint."
+)
+MORE_TIME = (
+    "The running system had {:g} s to recover from each fault. If it may take longer, add --recovery S."
+)
+OUTPUT_SHOWN = 200
+
+
+def with_what_clients_saw(facts: Facts) -> Facts:
+    """Return the facts with `took_effect` decided for each command of a running system."""
+    if not facts.is_running_system:
+        return facts
+    faults = [
+        fault if fault.began is None else structs.replace(fault, took_effect=_took_effect(facts, fault))
+        for fault in facts.faults
+    ]
+    return replace(facts, faults=faults)
+
+
+def untested_commands(facts: Facts) -> set[str]:
+    """Return the faults whose occurrences with an effect don't make up for those without."""
+    by_name = defaultdict(list)
+    for fault in facts.faults if facts.is_running_system else ():
+        by_name[fault.fault].append(fault)
+    return {
+        name
+        for name, occurrences in by_name.items()
+        if not (_mostly_took_effect(occurrences) or _happened_once(facts, occurrences))
+    }
+
+
+def why_no_command_counts(fault: FaultRecord) -> str:
+    """Say why an occurrence did not take effect, or return "" if it is no command of a running system."""
+    begun = _outcome(fault, "begin")
+    if "code" not in begun:
+        return ""
+    if begun["code"] != 0:
+        return f"its command ended with {begun['status']}: {begun['output'][-OUTPUT_SHOWN:]}".rstrip(": ")
+    if begun.get("unsteady"):
+        return "clients noticed nothing, and its probe's answer changes without a fault"
+    if "answer" in begun:
+        return f"clients noticed nothing, and its probe's answer stayed `{begun['answer'][-OUTPUT_SHOWN:]}`"
+    return "clients noticed nothing, and it has no probe that could show its effect"
+
+
+def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
+    """Object to endpoints that only gave errors. A standby serves nothing either, but it refuses."""
+    tracks = facts.attempts.by_node if facts.is_running_system and facts.attempts.all.last_served() else {}
+    broken = {
+        node: track
+        for node, track in sorted(tracks.items())
+        if len(track) >= MIN_REFUSALS and not track.last_served()
+        if 2 * sum(attempt.status == "info" for attempt in track) > len(track)
+    }
+    if broken:
+        errors = commonest_errors(attempt.error for track in broken.values() for attempt in track)
+        usual = f" The commonest error: {errors[0][0]}." if errors else ""
+        yield Doubt(Cause.DID_NOT_SERVE, f"No operation was ever served by {listed(list(broken))}.{usual}")
+
+
+def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
+    """Excuse a set that is whole on some endpoint. A running system makes no claim on how soon all are."""
+    if not (
+        facts.is_running_system
+        and check.violations
+        and all(each.evidence.get("lags") for each in check.violations)
+    ):
+        return check
+    reason = (
+        f"A replica lags, and had not caught up after {facts.system.recovery:g} s; to wait longer, "
+        f"add --recovery S. {check.reason}"
+    )
+    return replace(
+        check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.NOT_DECIDED
+    )
+
+
+# One fault.
+
+
+def _mostly_took_effect(occurrences: Sequence[FaultRecord]) -> bool:
+    if any(_outcome(each, "begin").get("code", 0) != 0 for each in occurrences):
+        return False  # a command that fails on one member has left that member out
+    return 2 * sum(bool(each.took_effect) for each in occurrences) > len(occurrences)
+
+
+def _happened_once(facts: Facts, occurrences: Sequence[FaultRecord]) -> bool:
+    """Return whether the first occurrence at some endpoint made a change that was never undone."""
+    by_nodes = defaultdict(list)
+    for fault in occurrences:
+        if _outcome(fault, "end").get("lasts"):
+            by_nodes[fault.nodes].append(fault)
+    for first, *later in by_nodes.values():
+        answers = {_outcome(each, "begin").get("answer") for each in (first, *later)}
+        has_lasted = _outcome(first, "begin").get("changed") and len(answers) == 1
+        working = [track for track in _tracks(facts) if not _just_before(track, facts.now).failed]
+        if first.took_effect and (has_lasted or any(_began_to_work(facts, first, each) for each in working)):
+            return True
+    return False
+
+
+# One occurrence.
+
+
+def _outcome(fault: FaultRecord, step: str) -> Mapping[str, Any]:
+    outcomes = (seen.get("outcome", {}) for seen in fault.evidence if seen.get("step") == step)
+    return next(outcomes, {})
+
+
+def _took_effect(facts: Facts, fault: FaultRecord) -> bool:
+    begun = _outcome(fault, "begin")
+    if begun.get("code") != 0:
+        return False  # it may have stopped half way
+    if begun.get("changed"):
+        return True
+    if facts.has_load_command:
+        return _load_failed(facts, fault)
+    signs = (_began_to_fail, _began_to_work, _hung)
+    return any(sign(facts, fault, track) for track in _tracks(facts) for sign in signs)
+
+
+def _tracks(facts: Facts) -> list[Track]:
+    """Return the attempts of all clients, of each endpoint, and of each kind of operation at each."""
+    by_kind = [track for tracks in facts.tracks.values() for track in tracks.values()]
+    return [facts.attempts.all, *facts.attempts.by_node.values(), *by_kind]
+
+
+def _span(facts: Facts, fault: FaultRecord) -> Span:
+    return Span(facts.injection_of(fault) or 0, facts.now if fault.cleared is None else fault.cleared)
+
+
+def _undisturbed(facts: Facts, track: Track) -> list[Attempt]:
+    """Return the attempts before all faults, and at the end of each recovery."""
+    first, *later = facts.quiet
+    spans = [
+        Span(max(start, end - (SETTLE if end == facts.now else MIN_WINDOW)), end) for start, end in later
+    ]
+    return [attempt for span in (first, *spans) for attempt in track.within(*span)]
+
+
+def _just_before(track: Track, time: int, count: int = MIN_REFUSALS) -> Share:
+    return Share.among(track.within(0, time)[-count:])
+
+
+def _began_to_fail(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    span = _span(facts, fault)
+    if _just_before(track, span.start).failed:
+        return False  # an earlier fault may have left this behind
+    usual, during = Share.among(_undisturbed(facts, track)), Share.among(track.invoked_during(*span))
+    # A restart may cost each connection just one operation. That stands out only where nothing else fails.
+    never_fails = all(attempt.served for attempt in _undisturbed(facts, facts.attempts.all))
+    if usual.total and never_fails and during.failed >= MIN_REFUSALS:
+        return True
+    # Where a role moves, an endpoint usually refuses, but it has served since it got the role.
+    streak = Share.among(takewhile(attrgetter("served"), reversed(track.within(0, span.start))))
+    return min(chance_of_rise(usual, during), chance_of_rise(streak, during)) < CLEAR_RISE
+
+
+def _began_to_work(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    span = _span(facts, fault)
+    refused = track.within(0, span.start)
+    if any(attempt.served for attempt in refused):
+        return False  # then this is a recovery from an earlier fault
+    return chance_of_rise(Share.among(track.invoked_during(*span)), Share.among(refused)) < CLEAR_RISE
+
+
+def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
+    """Return whether an operation took far longer than any without a fault, or all stood still for long."""
+    undisturbed = _undisturbed(facts, track)
+    usual = [attempt.ended - attempt.invoked for attempt in undisturbed]
+    if not usual:
+        return False
+    span, typical = _span(facts, fault), round(median(usual))
+    unheard_of, long = (
+        max(MIN_HANG, HANG_FACTOR * max(usual)),
+        max(MIN_HANG + typical, STALL_FACTOR * typical),
+    )
+    # The first operations also connect, so they are no sign of a habit.
+    connected = min(attempt.ended for attempt in undisturbed)
+    habit = [each for each in undisturbed if each.invoked >= connected and each.ended - each.invoked >= long]
+    for attempt in track.invoked_during(*span):
+        wait = Span(attempt.invoked, min(attempt.ended, span.end))
+        if wait.end - wait.start < min(unheard_of, long) or _may_be_ours(facts, attempt.node, wait):
+            continue
+        meanwhile = track.within(wait.start + typical, wait.end - typical)
+        stood_still = len(habit) < MIN_REFUSALS and not any(other.served for other in meanwhile)
+        if stood_still or wait.end - wait.start >= unheard_of:
+            return True
+    return False
+
+
+def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
+    """Return whether this machine was starved, and other endpoints don't show that it ran during a wait."""
+    if facts.ending is None or not facts.ending.starved:
+        return False
+    meanwhile = facts.attempts.all.within(wait.start, wait.end - MIN_WINDOW)  # not those that woke with it
+    return sum(other.node != node for other in meanwhile) < ANSWERS_BESIDE_A_HANG
+
+
+def _load_failed(facts: Facts, fault: FaultRecord) -> bool:
+    """Return whether a run of `--load` failed under a fault, after one that passed. Few runs are made."""
+    span, runs = _span(facts, fault), facts.attempts.all
+    if _just_before(runs, span.start, 1).failed or not all(
+        run.served for run in runs.within(*facts.quiet[0])
+    ):
+        return False
+    return any(not run.served and run.ended >= span.start for run in runs.invoked_during(0, span.end))

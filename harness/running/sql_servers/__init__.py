@@ -1,0 +1,1 @@
+"""What `run --at` and `splitbrain sql` both know of an SQL server: how to connect, and its hazards."""

@@ -1,0 +1,147 @@
+"""What a run against a running system still has to undo, in a file that outlives a SIGKILL.
+
+An *undo record* is written before the run changes anything, and deleted when nothing of it is left. Its
+process holds a lock on it, so a file without a lock is that of a run which has died.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field
+from typing import IO, TYPE_CHECKING, Any
+
+from ..errors import UsageError
+from ..support.state import undo_folder
+from ..support.surroundings import Surroundings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+VERSION = 2
+DATA_NAME = "guest"
+"""The field of the file that holds `data_name`."""
+CLEAN = "Run `splitbrain clean`, or see to it yourself and run `splitbrain clean --forget`."
+
+
+@dataclass
+class UndoRecord:
+    """One run's traces. It holds no password.
+
+    `data_name` names its data, `system` the adapter that can remove that, and `settings` are the run's.
+    A record of `splitbrain sql` has an `engine` instead of a `system`.
+    `undo` has the ending command of each fault that may be on, by the fault's ID.
+    """
+
+    data_name: str
+    system: str
+    endpoints: list[str]
+    settings: dict[str, Any]
+    has_data: bool = False
+    undo: dict[str, dict[str, Any]] = field(default_factory=dict)
+    version: int = VERSION
+    engine: str = ""
+    surroundings: Surroundings | None = field(default_factory=Surroundings.current)
+    """None in version 1."""
+    was_found: bool = False
+    """Whether its place is certain, as after a partial removal. If not, to find no data is suspect."""
+
+    def __post_init__(self) -> None:
+        self._lock: IO[bytes] | None = None
+
+    @property
+    def _path(self) -> Path:
+        return undo_folder() / f"{self.data_name}.json"
+
+    @property
+    def pattern(self) -> str:
+        """The names of its tables or keys, for messages."""
+        return f"{self.data_name}*" if self.engine else f"{self.data_name}_*"
+
+    def claim(self) -> bool:
+        """Take the lock, and return whether it was free. Raises OSError if the folder can't be written."""
+        import fcntl  # noqa: PLC0415  Windows lacks it, and can report on a witness of `splitbrain sql`
+
+        undo_folder().mkdir(0o700, parents=True, exist_ok=True)
+        lock = self._path.with_suffix(".lock").open("ab")
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            lock.close()
+            return False
+        self._lock = lock
+        return True
+
+    def save(self) -> None:
+        """Write it durably. Raises OSError."""
+        document = asdict(self) | {"version": VERSION}
+        document[DATA_NAME] = document.pop("data_name")
+        new = self._path.with_suffix(".new")
+        new.touch(0o600)
+        with new.open("w", encoding="utf-8") as file:
+            json.dump(document, file)
+            file.flush()
+            os.fsync(file.fileno())
+        new.replace(self._path)
+
+    def release(self) -> None:
+        """Give up the lock. The file stays if anything is left to undo."""
+        if self._lock is None:
+            return
+        if not (self.has_data or self.undo):
+            self._path.unlink(missing_ok=True)
+            self._path.with_suffix(".lock").unlink(missing_ok=True)
+        self._lock.close()
+        self._lock = None
+
+    def faults_left(self) -> list[str]:
+        """Return a sentence for each fault that has still to be ended."""
+        return [
+            f"The fault {fault} may still be on at {order['environment']['SPLITBRAIN_URL']}: "
+            f"`{order['command']}` has yet to end it."
+            for fault, order in self.undo.items()
+        ]
+
+    def data_left(self) -> list[str]:
+        """Return a sentence on the data that has still to be removed, if there is any."""
+        where = " and ".join(self.endpoints)
+        return [f"Our data, named {self.pattern}, may still be at {where}."] if self.has_data else []
+
+    def what_is_left(self) -> list[str]:
+        """Return the sentences on both."""
+        return [*self.faults_left(), *self.data_left()]
+
+
+def undo_records() -> Iterator[UndoRecord]:
+    """Yield the records of this user, of runs that go on too.
+
+    Raises:
+        UsageError: a file is damaged, or of a later version.
+    """
+    for path in sorted(undo_folder().glob("*.json")):
+        with suppress(FileNotFoundError):  # its run has just ended
+            try:
+                document = json.loads(path.read_bytes())
+                if document["version"] > VERSION:
+                    raise UsageError(f"{path} has version {document['version']}; upgrade splitbrain.")
+                document["data_name"] = document.pop(DATA_NAME)
+                stored = document.get("surroundings")
+                yield UndoRecord(**document | {"surroundings": stored and Surroundings(**stored)})
+            except (ValueError, KeyError, TypeError):
+                raise UsageError(
+                    f"{path} is damaged. It lists what a run has left; undo that, and delete it."
+                ) from None
+
+
+def notices() -> Iterator[str]:
+    """Yield what runs that have died have left, and how to undo it."""
+    try:
+        for record in undo_records():
+            if record.claim():
+                record.release()
+                if left := record.what_is_left():
+                    yield f"An earlier run did not clean up. {' '.join(left)} {CLEAN}"
+    except (UsageError, OSError) as error:
+        yield str(error)

@@ -1,0 +1,333 @@
+"""A running database under test: the connections, the scratch tables, and what the engine turns out to have.
+
+There are four connections to the database, and four more to a replica. All tables begin with one random name,
+and are dropped however the command ends. Nothing else is created or set beyond our own sessions.
+"""
+
+from __future__ import annotations
+
+import math
+import signal
+import time
+from contextlib import ExitStack, contextmanager, suppress
+from itertools import count
+from threading import current_thread, main_thread
+from typing import TYPE_CHECKING
+
+from ..errors import UndecidedError, UsageError
+from ..running.hazards import Inspection
+from ..running.names import new_data_name
+from ..running.undo import UndoRecord
+from .blocking import PATIENCE_FACTOR, Blocking
+from .calibration import calibrate
+from .connection import CANCEL_SECONDS, Connection, StatementError, close_all
+from .files import is_temporary, located
+from .statements import FINAL_READS, INITIAL, SAMPLES, SAVEPOINT, UNDO, Statement, fill, probe
+from .trials import MAX_TRANSACTIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from ..running.endpoints import Endpoint
+    from .engines import Engine
+
+MIN_LOCK_SECONDS = 2
+"""For an engine that limits lock waits in whole seconds. MySQL finds deadlocks at once."""
+REPLICA_SECONDS = 10.0
+"""How long a replica may take to show the rows of a new trial."""
+
+
+class Side:
+    """The connections to one endpoint: one for each transaction, and one for all else."""
+
+    def __init__(self, engine: Engine, endpoint: Endpoint, stack: ExitStack) -> None:
+        self.engine, self.endpoint = engine, endpoint
+        self.admin = Connection(engine, endpoint, commits_each=True)
+        stack.callback(lambda: close_all([self.admin]))
+        self.sessions: list[Connection] = []
+
+    def open_sessions(self, stack: ExitStack) -> None:
+        stack.callback(close_all, self.sessions)
+        for _ in range(MAX_TRANSACTIONS):
+            self.sessions.append(Connection(self.engine, self.endpoint))
+
+    def begin(self, level: str) -> list[str]:
+        return [each.format(level=level) for each in self.engine.begin]
+
+    def refusal(self, level: str, table: str, statements: Sequence[str]) -> str:
+        """Return the error that some statements get in a transaction, which is rolled back, or ""."""
+        try:
+            for each in (*self.begin(level), *statements):
+                self.sessions[0].run(each)
+        except StatementError as error:
+            return str(error)
+        finally:
+            self.sessions[0].roll_back(probe(table))
+        return ""
+
+
+class Database:
+    """Our connections and scratch tables in one database. `open_database` makes it."""
+
+    def __init__(self, table: str, primary: Side, replica: Side | None) -> None:
+        self.engine, self.primary, self.replica = primary.engine, primary, replica
+        self.table = table
+        self.levels: dict[str, str] = {}
+        """The levels that work, each with the one that transactions on the replica get instead."""
+        self.kinds: set[str] = set()
+        """The kinds of statements that work, and "savepoint"."""
+        self.upsert = ""
+        self.blocking = Blocking(primary.admin)
+        self.most_open = MAX_TRANSACTIONS
+        """How many transactions can be open at a time."""
+        self.remarks: list[str] = []
+        self._limits_waits = False
+        self._create = self.engine.create
+        self._drop_seconds = CANCEL_SECONDS
+        """How long a DROP may take before it is cancelled. Some databases are slow to change their schema."""
+        self._tables: list[str] = []
+        self._numbers = count(2)
+
+    def inspect(self, accepted: Collection[str]) -> None:
+        """Look for hazards, before the first write. Raises UsageError."""
+        engine, ask = self.engine, self.primary.admin.rows
+        inspection = Inspection(
+            self.primary.endpoint,
+            connections=MAX_TRANSACTIONS + 1,
+            tests_durability=self.replica is not None,
+            accepted=accepted,
+        )
+        engine.inspect_role(ask, inspection)
+        self._create = engine.inspect(ask, inspection)
+        self.remarks += inspection.conclude()
+
+    def limit_waits(self, seconds: float) -> list[str]:
+        """Return the statement that limits a transaction's waits for locks, if the engine has one."""
+        whole = max(MIN_LOCK_SECONDS, math.ceil(seconds))
+        statement = self.engine.limit_waits.format(milliseconds=round(1000 * seconds), seconds=whole)
+        return [statement] if self._limits_waits else []
+
+    def create(self, table: str) -> None:
+        """Create a table with the initial rows."""
+        self._tables.append(table)  # first, since we may be interrupted while it is made
+        began = time.monotonic()
+        try:
+            for each in self._create:
+                self.primary.admin.run(each.format(table=table))
+            self._drop_seconds = max(self._drop_seconds, PATIENCE_FACTOR * (time.monotonic() - began))
+        except StatementError as error:
+            raise UsageError(f"Can't create a scratch table in {self.primary.endpoint}: {error}.") from None
+        self.reset(table)
+
+    @contextmanager
+    def fresh_table(self) -> Iterator[str]:
+        """Create another table for the time of a block. After an exception it is dropped with the first."""
+        table = f"{self.table}_{next(self._numbers)}"
+        self.create(table)
+        yield table
+        self._drop(table)
+
+    def reset(self, table: str) -> None:
+        """Give a table its initial rows, also on the replica."""
+        if self.replica:
+            # The replica may still show the initial rows of an earlier trial, but never this row.
+            self._replace_rows(table, fill(table, {0: next(self._numbers)}))
+        self._replace_rows(table, fill(table))
+
+    def _replace_rows(self, table: str, inserts: Sequence[str]) -> None:
+        try:
+            for each in (Statement("delete").sql(table), *inserts):
+                with self.blocking.timing():
+                    self.primary.admin.run(each)
+        except StatementError as error:
+            raise UndecidedError(
+                f"Can't fill the scratch table in {self.primary.endpoint}: {error}."
+            ) from None
+        if self.replica and not self.await_replica(table, REPLICA_SECONDS):
+            raise UndecidedError(
+                f"{self.replica.endpoint} did not show the rows of {self.primary.endpoint} within"
+                f" {REPLICA_SECONDS:g} s. Is it a replica of that database?"
+            )
+
+    def await_replica(self, table: str, seconds: float) -> bool:
+        """Wait until the replica has the committed rows of a table, and return whether it does."""
+        assert self.replica is not None
+        read, deadline = FINAL_READS[0], time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            with suppress(StatementError):  # the table may not have arrived yet
+                own, copy = (
+                    read.result(each.admin.run(read.sql(table))) for each in (self.primary, self.replica)
+                )
+                if own == copy:
+                    return True
+            time.sleep(0.001)
+        return False
+
+    def learn(self) -> None:
+        """Try each level and each kind of statement once.
+
+        Raises:
+            UsageError: not even a transaction that reads works.
+        """
+        engine, primary, read = self.engine, self.primary, FINAL_READS[0].sql(self.table)
+        refusals = {level: primary.refusal(level, self.table, [read]) for level in engine.levels}
+        working = [level for level in engine.levels if not refusals[level]]
+        if not working:
+            raise UsageError(f"{primary.endpoint} refuses every level: {[*refusals.values()][-1]}.")
+        self.remarks += [f"{level} was left out: {why}." for level, why in refusals.items() if why]
+        self.levels = {level: self._on_replica(level, working) for level in working}
+        seen = FINAL_READS[0].result(primary.sessions[0].run(read))
+        primary.sessions[0].roll_back(probe(self.table))
+        if seen != [list(row) for row in INITIAL.items()]:
+            raise UsageError(
+                f"One connection to {primary.endpoint} doesn't see the rows that another has inserted. "
+                "All must reach the same database."
+            )
+        self._learn_statements(working[-1])
+
+    def _on_replica(self, level: str, working: Sequence[str]) -> str:
+        """Return the strongest level up to this one that the replica offers."""
+        if self.replica is None:
+            return level
+        why = ""
+        for weaker in working[working.index(level) :: -1]:
+            refusal = self.replica.refusal(weaker, self.table, [FINAL_READS[0].sql(self.table)])
+            if not refusal:
+                self.remarks += (
+                    [f"Beside {level}, readers on the replica use {weaker}: {why}."] if why else []
+                )
+                return weaker
+            why = why or refusal
+        raise UsageError(f"{self.replica.endpoint} refuses to read at {level}: {why}.")
+
+    def _learn_statements(self, level: str) -> None:
+        def refusal(*statements: str) -> str:
+            return self.primary.refusal(level, self.table, statements)
+
+        table = self.table
+        upserts = {each: refusal(SAMPLES["upsert"].sql(table, each)) for each in self.engine.upserts}
+        self.upsert = next((each for each, why in upserts.items() if not why), "")
+        refusals: dict[str, str] = {
+            kind: refusal(each.sql(table)) for kind, each in SAMPLES.items() if kind != "upsert"
+        }
+        refusals["upsert"] = "" if self.upsert else next(iter(upserts.values()), "the engine has none")
+        refusals["savepoint"] = refusal(SAVEPOINT, UNDO)
+        for needed in ("update", "insert", "delete"):
+            if refusals[needed]:
+                raise UsageError(f"{self.primary.endpoint} refuses to {needed} a row: {refusals[needed]}.")
+        self.kinds = {kind for kind, why in refusals.items() if not why}
+        words = {"lock": "FOR UPDATE"}
+        self.remarks += [
+            f"No trial uses {words.get(kind, kind)}, which the database refuses: {why}."
+            for kind, why in refusals.items()
+            if why
+        ]
+        if self.engine.limit_waits:
+            why = refusal(self.engine.limit_waits.format(milliseconds=1000, seconds=MIN_LOCK_SECONDS))
+            self._limits_waits = not why
+            self.remarks += [f"Waits for locks are not limited: {why}."] if why else []
+
+    def drop_tables(self) -> None:
+        """Drop our tables, over a new connection if the old one is lost.
+
+        Raises:
+            UndecidedError: one is left.
+        """
+        try:
+            try:
+                self.primary.admin.finish()  # after an interrupt or a stall, a statement may be under way
+                for table in self._tables[::-1]:
+                    self._drop(table)
+            except (StatementError, UndecidedError):
+                close_all([self.primary.admin])
+                self.primary.admin = Connection(self.engine, self.primary.endpoint, commits_each=True)
+                for table in filter(self._exists, self._tables[::-1]):
+                    self._drop(table)
+        except (StatementError, UndecidedError, UsageError) as error:
+            raise UndecidedError(
+                f"The table {self.table} may be left in {self.primary.endpoint} "
+                f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
+            ) from None
+
+    def _drop(self, table: str) -> None:
+        self.primary.admin.run_or_cancel(f"DROP TABLE {table}", self._drop_seconds)
+        self._tables.remove(table)
+
+    def _exists(self, table: str) -> bool:
+        admin = self.primary.admin
+        with suppress(StatementError):  # an engine of one's own need not be able to list its tables
+            return any(str(name).lower() == table for name, *_ in admin.rows(self.engine.tables))
+        try:
+            admin.run(probe(table))
+        except StatementError:
+            return False
+        return True
+
+
+@contextmanager
+def open_database(
+    engine: Engine,
+    endpoint: Endpoint,
+    replica: Endpoint | None = None,
+    *,
+    accepted: Collection[str] = (),
+    reference: str = "",
+) -> Iterator[Database]:
+    """Connect, inspect the database, and create the scratch table for the time of a block.
+
+    `accepted` names hazards. With the engine's `reference`, `splitbrain clean` can finish after a SIGKILL.
+
+    Raises:
+        UsageError: an endpoint is down, refuses the login, lacks a right, or has a hazard.
+        UndecidedError: it fails later.
+    """
+    record = UndoRecord(new_data_name(), "", [endpoint.url], {"accept": list(accepted)}, engine=reference)
+    with ExitStack() as stack:
+        stack.enter_context(_hangup_as_interrupt())
+        stack.callback(record.release)
+        primary = Side(engine, stack.enter_context(located(engine, endpoint, record.data_name)), stack)
+        database = Database(
+            record.data_name, primary, None if replica is None else Side(engine, replica, stack)
+        )
+        database.inspect(accepted)
+        if reference and not is_temporary(engine, endpoint):
+            with suppress(
+                OSError, RuntimeError, ImportError
+            ):  # `--clean` finds the tables without a record, too
+                record.claim()
+                record.has_data, record.was_found = True, engine.in_a_file  # a path can't lead elsewhere
+                record.save()
+
+        @stack.callback
+        def leave() -> None:
+            database.drop_tables()
+            record.has_data = False
+
+        for side in filter(None, (primary, database.replica)):
+            side.open_sessions(stack)
+        try:
+            database.create(database.table)
+            database.learn()
+            calibrate(database)
+            yield database
+        except StatementError as error:
+            raise UndecidedError(f"A statement on the scratch table in {endpoint} failed: {error}.") from None
+
+
+@contextmanager
+def _hangup_as_interrupt() -> Iterator[None]:
+    """Let a closed terminal end the block as Ctrl-C does. A second SIGHUP would cut the cleaning short."""
+
+    def interrupt(_signal: int, _frame: object) -> None:
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        raise KeyboardInterrupt
+
+    can_hear = hasattr(signal, "SIGHUP") and current_thread() is main_thread()
+    if not can_hear or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
+        yield  # as under nohup
+        return
+    signal.signal(signal.SIGHUP, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)

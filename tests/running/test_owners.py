@@ -1,0 +1,55 @@
+"""An owner's application and replica notice nothing of a run, a SIGKILL and `splitbrain clean`."""
+
+import pytest
+
+from ..servers.own_servers import eventually, servers
+from . import owners
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+
+def case(system, user, program, mark):
+    return pytest.param(system, user, program, id=system, marks=mark)
+
+
+@pytest.mark.parametrize(
+    ("system", "user", "program"),
+    [
+        case("postgresql", "postgres", "psql", pytest.mark.every_push),
+        case("redis", None, "redis-server", pytest.mark.slow),
+        case("etcd", None, "etcd", pytest.mark.slow),
+        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly),
+        case("valkey", None, "valkey-server", pytest.mark.nightly),
+        case("mongodb", None, "mongod", pytest.mark.nightly),
+        case("s3", None, "minio", pytest.mark.nightly),
+    ],
+)
+def test_the_owner_notices_nothing(splitbrain, require, system, user, program):
+    require(program)
+    with servers(user) as own:
+        owner = getattr(owners, system)(own)
+        at = [word for url in owner.urls for word in ("--at", url)]
+        run = ["run", system, *at, "--workload", "plain-objects" if system == "s3" else "register"]
+        commands = [(run, "--time-limit")]
+        if system in ("postgresql", "mariadb"):
+            commands.append(
+                (["sql", owner.urls[0], "--replica", owner.urls[1], "--level", "read-committed"], "--time")
+            )
+        # MongoDB's members open connections to each other as they need them.
+        states = [owners.ABANDONED, *([] if system == "mongodb" else [owners.ESTABLISHED])]
+        catalogue, connections = owner.catalogue(), owners.connections_to(owner.urls, states)
+        with owners.working(owner):
+            # A replica may give a stale read, so the verdict is no matter here.
+            ended = splitbrain(*run, "--time-limit", 1, "--json")
+            assert (ended.code in (0, 1, 2), "may still be" in ended.out) == (True, False), ended
+            assert ended.json["operations"]
+            eventually(lambda: owner.catalogue() == catalogue)
+            for words, limit in commands:
+                process = splitbrain.start(*words, limit, 100)
+                eventually(lambda: owner.catalogue() != catalogue)
+                process.kill()
+                splitbrain.finish(process)
+                cleaned = splitbrain("clean", *at)
+                assert (cleaned.code, cleaned.out.startswith("Removed splitbrain_")) == (0, True), cleaned
+        eventually(lambda: owner.catalogue() == catalogue)
+        eventually(lambda: owners.connections_to(owner.urls, states) <= connections)
