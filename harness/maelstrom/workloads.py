@@ -93,6 +93,7 @@ class Echo(MaelstromWorkload):
     summary = "Maelstrom: nodes return what they are sent"
     functions = ("echo",)
     client = clients.EchoClient
+    needs_every_answer = True
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""

@@ -136,6 +136,7 @@ def drive(
     patience: int = 0,
     served: Callable[[int], bool] | None = None,
     fail_fast: bool = False,
+    final_timeout: int = FINAL_PHASE_TIMEOUT_NS,
 ) -> Course:
     """Run all phases by the clock (durations in nanoseconds) and return the result. The backend stays open.
 
@@ -153,9 +154,9 @@ def drive(
         by=(whole + recovery, give_up),
     )
     run.drain()
-    stop_at = backend.now() + FINAL_PHASE_TIMEOUT_NS
+    stop_at = backend.now() + final_timeout
     if final is not None and not run.final(final, lambda: stop_at):
-        run.remarks.append(f"The final operations were cut short after {FINAL_PHASE_TIMEOUT_NS // SECOND} s.")
+        run.remarks.append(f"The final operations were cut short after {final_timeout // SECOND} s.")
     return run.course()
 
 

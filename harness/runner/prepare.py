@@ -49,6 +49,7 @@ from ..spec.options import RunOptions as RunOptions  # noqa: PLC0414, TC001  cal
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..spec.run_spec import RunSpec, check_limits, places
+from ..spec.workload_options import with_mix
 from ..store.directory import RunDirectory, is_run
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 from .trials.prepare import fit_for_trials
@@ -144,7 +145,7 @@ def prepare(options: RunOptions) -> Prepared:
         check_limits(spec, time_limit)
     plan = _plan(options, system, bugs, spec, time_limit=time_limit)
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
-    prepared = prepare_again(replace(spec, plan=plan), options.require)
+    prepared = prepare_again(with_mix(replace(spec, plan=plan)), options.require)
     return dataclasses.replace(prepared, asked_faults=tuple(asked))
 
 
@@ -182,7 +183,7 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
         UsageError: something can't be built, or is unusable.
     """
     system, workload = resolved.system, resolved.workload
-    generated = registry.made(workload)
+    generated = resolved.workload_for(spec)
     with registry.answering_for(workload):
         options = generated.settle(spec.workload_options)
         for build in (generated.generator, generated.final_generator):

@@ -138,7 +138,7 @@ def _perform(
     try:
         backend.open()
         write_starts(directory, backend.launches)
-        workload = resolved.workload()  # one for both phases: its last operations may depend on the others
+        workload = resolved.workload_for(spec)  # one for all phases: its last operations depend on the others
         recorder = FactRecorder(history, spec, resolved)
 
         def take_note(node: str, kind: str, fields: Mapping[str, Any]) -> None:

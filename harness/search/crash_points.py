@@ -91,7 +91,7 @@ class CrashTask:
 def scenario(space: Space, seed: int = 0) -> RunSpec:
     """Return a small case of a system without faults: an election or so, and some operations."""
     sizes = {role: WARY if WARY in each else each[0] for role, each in space.sizes().items()}
-    return RunSpec(
+    case = RunSpec(
         system=space.system,
         bugs=space.bugs,
         promises=space.limits.promises,
@@ -108,6 +108,7 @@ def scenario(space: Space, seed: int = 0) -> RunSpec:
             disk=Disk(sync=2 * MILLISECOND, spread=2 * MILLISECOND),
         ),
     )
+    return space.with_mix(case)
 
 
 def crash_points(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -17,13 +16,12 @@ from ..backends.sim.trace import Keep, Trace
 from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
-from ..generators.base import lift
-from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for, paced_operations
+from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for
 from ..servers.checks import check_simulable
 from ..spec.reach import Reach
 from ..spec.run_spec import Operation, RunSpec, is_quick, settled_at
-from .bursts import Bursty
 from .mishaps import mishaps_of
+from .phases import Load, excuse_for_silence, final_timeout
 from .programs import refusals_as_usage_errors, simulated_classes
 
 if TYPE_CHECKING:
@@ -140,6 +138,7 @@ def simulate(
     history = Lines()
     faults: list[Mapping[str, Any]] = []
     is_enough = False
+    load = Load(case, resolved) if case.operations is None else None
 
     def journal(line: Mapping[str, Any]) -> None:
         faults.append(line)
@@ -148,6 +147,8 @@ def simulate(
     def seen(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
         nonlocal is_enough
         watch(phase, now, interpreter, nemesis)
+        if load is not None:
+            load.pass_on(world.notes)
         is_enough = is_enough or (enough is not None and enough(history, world.notes))
 
     with _supervised(world, classes.values()):
@@ -155,8 +156,10 @@ def simulate(
             prepare(world)
         world.open()
 
-        operations, final = _operations(case, resolved)
+        operations = load.main() if load else script(case.operations or (), case.concurrency)
         interpreter = interpreter_for(case, resolved, operations, history)
+        if excuse := excuse_for_silence(case, resolved):
+            interpreter.record_nemesis("environment", excuse, world.now())
         nemesis = nemesis_for(case, resolved, world, interpreter, journal, probes=case.probes is not False)
         seen_served = Served(history.lines)
         course = drive(
@@ -165,7 +168,8 @@ def simulate(
             nemesis,
             duration=round(case.plan.duration * SECOND),
             recovery=round(case.plan.recovery * SECOND),
-            final=final,
+            final=load.final() if load else _rest_of(case),
+            final_timeout=final_timeout(case, resolved),
             interrupted=lambda: is_enough or interrupted(),
             watch=seen,
             patience=round(case.patience * SECOND),
@@ -235,18 +239,6 @@ class Served:
                 return True
         self._position = len(self._lines)
         return False
-
-
-def _operations(case: RunSpec, resolved: Resolved) -> tuple[Liftable, Liftable]:
-    if case.operations is not None:
-        return script(case.operations, case.concurrency), _rest_of(case)
-    paced, workload = paced_operations(case, resolved.workload()), resolved.workload()
-    final = workload.final_generator(
-        workload.settle(case.workload_options), random.Random(f"{case.seed}/final")
-    )
-    return Bursty(
-        lift(paced), round(1 / case.rate * SECOND), case.bursts
-    ) if case.rate and case.bursts else paced, final
 
 
 def _rest_of(case: RunSpec) -> Liftable:

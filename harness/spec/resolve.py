@@ -64,6 +64,13 @@ class Resolved:
         samples = partial(sample_messages, self.system, self.classes, self.workload, members)
         return Cluster(members, tuple(self.system.leaders), samples)
 
+    def workload_for(self, spec: RunSpec) -> Workload:
+        """Return a new instance of the workload, which draws the operations of this run."""
+        workload: Workload = registry.made(self.workload)
+        if spec.mix:
+            workload.run_mix = spec.mix
+        return workload
+
     def served(self, spec: RunSpec) -> Sequence[str]:
         """Return the nodes that clients use."""
         return self.system.served_by(self.members(spec))

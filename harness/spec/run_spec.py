@@ -28,6 +28,7 @@ from ..faults.plan import Plan
 from ..servers.skip_idle import skip_idle_seconds
 from ..support.adversary_actions import FAULTS_OF_ACTION
 from ..support.typed_json import Count, Positive
+from ..workloads.mix import Mix
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
@@ -83,6 +84,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     settings: Mapping[str, Any] = {}
     workload: str
     workload_options: Mapping[str, Any] = {}
+    mix: Mix | UnsetType = UNSET
+    """Which operations the workload draws. A run from before 0.8.0 names none, and has the first."""
     concurrency: Positive = 5
     rate: Annotated[float, Meta(ge=0)] = 10.0
     bursts: tuple[Burst, ...] | UnsetType = UNSET

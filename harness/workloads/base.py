@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator
+from .mix import Mix
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -77,7 +78,7 @@ class Workload(ABC):
     usual_promises: ClassVar[tuple[str, ...]] = ()
     """Those that are also checked if the system claims nothing but a level of consistency."""
     awaited_notes: ClassVar[tuple[str, ...]] = ()
-    """The kinds of notes that `take_note` gets during a run on processes."""
+    """The kinds of notes that `take_note` gets during a run."""
     options: ClassVar[Mapping[str, Any]] = {}
     slow_functions: ClassVar[tuple[str, ...]] = ()
     """Final operations whose work grows with the run, such as reading a whole set. They get more time."""
@@ -85,8 +86,12 @@ class Workload(ABC):
     """Seconds for which the final operations may go on without a new result, before they are cut short."""
     most_operations: ClassVar[int] = 240
     """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
+    needs_every_answer: ClassVar[bool] = False
+    """Whether its model holds an error or a timeout against the system, unless there was a fault."""
+    run_mix: Mix = Mix()
+    """Which operations a built-in workload draws. A run sets it."""
     catch_up_seconds: float = 0.0
-    """How long `final_generator` may wait for replicas. A real run sets it to the system's `recovery`."""
+    """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:

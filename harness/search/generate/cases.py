@@ -158,7 +158,7 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         case = replace(case, plan=with_aims(space, seed, case.plan, cluster))
     if space.has_python_programs:
         case = fit(space, case, lasting=is_lasting)
-    return case
+    return space.with_mix(case)
 
 
 def _has_lasting_faults(space: Space, shape: Draws, kind: CaseKind | None, nodes: int) -> bool:

@@ -90,7 +90,7 @@ def draw_chase(space: Space, seed: int) -> RunSpec:
     duration = round(patience * these.uniform(*theme.lengths), 3)
     faults = _faults(space, these, theme, patience, duration)
     most_rate = space.workloads[workload].most_operations / duration
-    return RunSpec(
+    case = RunSpec(
         system=space.system,
         bugs=space.bugs,
         promises=space.limits.promises,
@@ -110,6 +110,7 @@ def draw_chase(space: Space, seed: int) -> RunSpec:
         operation_timeout=round(these.spread(0.1, 0.5), 3),
         environment=Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND)),
     )
+    return space.with_mix(case)
 
 
 def _faults(

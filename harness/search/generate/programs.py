@@ -129,6 +129,9 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
     options = {**case.workload_options, **resolved.system.defaults.get("workload_options", {})}
     if "settle" in options and "settle" not in space.settings:
         options["settle"] = max(options["settle"], min(2 * recovery, LONGEST_SETTLE_SECONDS))
+    timeout = round(case.operation_timeout * scale, 3)
+    if resolved.workload.needs_every_answer:  # with a shorter one than its own, no silence would count
+        timeout = max(timeout, resolved.system.defaults.get("operation_timeout", 0))
     rate = case.rate
     if any_can(resolved.classes.values(), OWN_SOCKETS):
         rate = min(rate, MAX_SERVICE_OPERATIONS / case.plan.duration)
@@ -138,7 +141,7 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
         workload_options=options,
         concurrency=max(case.concurrency, len(case.members) if every_node_reads else 1),
         rate=round(rate / factor, 2),
-        operation_timeout=round(case.operation_timeout * scale, 3),
+        operation_timeout=timeout,
         patience=3 * recovery,
         plan=_stretch_plan(case.plan, factor),
         environment=_stretch_environment(case.environment, factor),

@@ -27,6 +27,7 @@ from ...servers.checks import check_simulable
 from ...simulation.programs import check_simulable_programs, has_python_programs
 from ...spec.members import read_members, read_settings, read_sizes
 from ...spec.resolve import Resolved, at_time_scale, resolve_parts
+from ...spec.workload_options import with_mix
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -229,6 +230,10 @@ class Space:
     def resolve(self, case: RunSpec) -> Resolved:
         """Return the classes that the names in a case refer to."""
         return at_time_scale(self.resolved[case.workload], case)
+
+    def with_mix(self, case: RunSpec) -> RunSpec:
+        """Return a new case with the mix of its workload."""
+        return with_mix(case)
 
     def with_vocabulary(self, vocabulary: Vocabulary) -> Space:
         return replace(self, vocabulary=vocabulary)
