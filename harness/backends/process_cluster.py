@@ -41,8 +41,8 @@ from .events import (
     Triggered,
 )
 from .hosts.failures import check_setup_factor
-from .idle.restarts import needs_true_time
-from .idle.skipper import Skipper
+from ..idle.restarts import needs_true_time
+from ..idle.skipper import Skipper
 from .lives import ChildCrash, NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup

@@ -19,14 +19,14 @@ from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..report.output_files import write_text
 from ..report.progress import LiveLine
-from ..report.sweep import announcement, render_sweep, render_sweep_page
+from ..sweep.report.summary import announcement, render_sweep, render_sweep_page
 from ..search.real.search import Budget, Search
 from ..search.real.space import Space, open_space
-from ..search.sweep.crash_points import DiskSteps
-from ..search.sweep.grid import Grid, Result, resumed
-from ..search.sweep.messages import MessageSteps
-from ..search.sweep.sweep import Sweep
-from ..search.sweep.verdict import tiers_of, verdict_of_sweep
+from ..sweep.crash_points import DiskSteps
+from ..sweep.grid import Grid, Result, resumed
+from ..sweep.messages import MessageSteps
+from ..sweep.sweep import Sweep
+from ..sweep.verdict import tiers_of, verdict_of_sweep
 from ..servers.launch import PREPARED
 from ..verdict import exit_code
 from .explore_real import run_options, until_enough
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ..search.real.search import Progress
-    from ..search.sweep.steps import Steps
+    from ..sweep.steps import Steps
 
 SWEEP_ONLY = ("steps", "lease", "resume", "fail_fast")
 MESSAGES, DISK = "messages", "disk"

@@ -96,14 +96,14 @@ def nemesis(module: Any) -> None:
         return warning
 
     def idle_time() -> Any:
-        return import_module("splitbrain.runner.idle_time")
+        return import_module("splitbrain.idle.waits")
 
     methods = {
         "add": ("deliver(AddFault(entry), now)", lambda self, entry: self.deliver(module.AddFault(entry), 0)),
         "end_all": ("deliver(EndAll(), now)", lambda self, now: self.deliver(module.EndAll(), now)),
-        "lull": ("runner.idle_time.lull_of", lambda self, kinds: idle_time().lull_of(self.status, kinds)),
+        "lull": ("idle.waits.lull_of", lambda self, kinds: idle_time().lull_of(self.status, kinds)),
         "only_ending_until": (
-            "runner.idle_time.only_ending_until",
+            "idle.waits.only_ending_until",
             lambda self: idle_time().only_ending_until(self.status),
         ),
     }

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
-from .kinds.administration import Maintenance
+from ..servers.faults.administration import Maintenance
 from .kinds.disk import DiskError
 from .kinds.process import Blackout, Kill, PowerCut
 from .occurrence import Occurrence, Phase

@@ -14,9 +14,9 @@ from ..servers.adapter import Servers
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
 from .base import BEYOND_THE_MODEL, CONNECTION_FAULTS, Fault
-from .kinds.administration import ServerMembership, command_fault, maintenance_fault
+from ..servers.faults.administration import ServerMembership, command_fault, maintenance_fault
 from .kinds.process import PowerCut, Stop
-from .kinds.upgrade import Upgrade
+from ..servers.faults.upgrade import Upgrade
 from .targets import split_aim
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@
        "rival": {"f": "restock", "key": "k1"},
        "faults": [{"fault": "hold-request", "at": {"asker": "app", "asked": "db", "label": "COMMIT"}}]}]}
 
-A *message point* names a step by roles, a label (`runner/trials/labels`) and an occurrence. So it is the same
-step in every run, whichever node and pooled connection carry it. `runner/trials` carries trials out, and
+A *message point* names a step by roles, a label (`sweep/trials/labels`) and an occurrence. So it is the same
+step in every run, whichever node and pooled connection carry it. `sweep/trials` carries trials out, and
 `explore --sweep` makes one for each fault at each step.
 """
 
@@ -54,7 +54,7 @@ Mark: TypeAlias = Literal[
     "request-is-new",
     "follows-operation",
 ]
-"""What tells a message of an operation from a poll with the same label (`runner/trials/marks.py`)."""
+"""What tells a message of an operation from a poll with the same label (`sweep/trials/marks.py`)."""
 REQUEST_NAMES_KEY: Final = "request-names-key"
 REPLY_NAMES_KEY: Final = "reply-names-key"
 REPLY_HAS_DATA: Final = "reply-has-data"

@@ -42,10 +42,10 @@ from .checks import RecordedRun, as_run, check_run
 from .context import context_of
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
-from .programs import measure_programs, replies
+from ..maelstrom.measurements import measure_programs, replies
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
-from .remarks.idle_time import remarks_on_idle_time
+from ..idle.remarks import remarks_on_idle_time
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
 from .rules.exits import crashes
@@ -53,7 +53,7 @@ from .rules.judgement import judge_facts
 from .rules.timeline import disturbances
 from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
-from .trials import context_of_trials, gates_for_trials
+from ..sweep.trials.verdict import context_of_trials, gates_for_trials
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

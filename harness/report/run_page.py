@@ -36,7 +36,7 @@ from .logs import log_excerpts
 from .measurements import measured_rows, sensitivity_lines
 from .output_files import write_text
 from .pages import render
-from .race import race_of
+from ..sweep.report.race import race_of
 from .run_timeline import lanes, notes_data
 from .sanity_checks import observed_text
 from .sql import render_witness_page

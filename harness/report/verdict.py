@@ -118,7 +118,7 @@ def _trial(context: Mapping[str, Any] | None, width: int) -> list[list[str]]:
     """Return sections with the fault and the messages of a run's trial, if it had one."""
     if "trial" not in (context or {}):
         return []
-    from .race import race_of, render_race  # noqa: PLC0415  as above
+    from ..sweep.report.race import race_of, render_race  # noqa: PLC0415  as above
 
     race = race_of(context)
     assert race is not None

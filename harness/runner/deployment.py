@@ -33,7 +33,7 @@ from ..backends.capabilities import (
 from ..errors import UsageError
 from ..faults.base import capabilities_for
 from ..faults.kinds.process import PowerCut
-from ..faults.kinds.upgrade import Upgrade
+from ..servers.faults.upgrade import Upgrade
 from ..maelstrom.system import check_executable, executable_of
 from ..maelstrom.workloads import Converging, MaelstromWorkload
 from ..plugins import registry

@@ -29,7 +29,7 @@ from ..judging.rules.exits import stay_up_time
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
-from .idle_time import IdleTime
+from ..idle.waits import IdleTime
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer

@@ -29,7 +29,7 @@ from .fact_recorder import FactRecorder
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .real_phases import RealRun
 from .saved_folders import keep_what_matters, write_starts
-from .trials.driver import TrialDriver
+from ..sweep.trials.driver import TrialDriver
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -8,7 +8,7 @@ import click
 import pytest
 
 from splitbrain.cli import command as cli
-from splitbrain.faults.kinds.upgrade import Upgrade
+from splitbrain.servers.faults.upgrade import Upgrade
 from splitbrain.judging.measurements import REQUIRABLE
 from splitbrain.plugins import registry
 from splitbrain.systems import System

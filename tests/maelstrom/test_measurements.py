@@ -4,7 +4,7 @@ import pytest
 
 from splitbrain.histories import build_history
 from splitbrain.judging.measurements import measure
-from splitbrain.judging.programs import stable_latencies
+from splitbrain.maelstrom.measurements import stable_latencies
 from splitbrain.maelstrom.topologies import TOPOLOGIES, neighbours
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.contract import SECOND

@@ -397,7 +397,7 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
 
 
 def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
-    from splitbrain.report.sweep import render_sweep_page
+    from splitbrain.sweep.report.summary import render_sweep_page
 
     select, update = "SELECT n FROM <b>stock</b>", "UPDATE stock SET " + "n = ?, " * 40
     link = {"asker": "app", "asked": "db"}

@@ -18,7 +18,7 @@ from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
 from ...servers.builds import COMPOSE, LOAD
 from ...verdict import KINDS
-from ..race import call_in_words, race_of, render_race
+from ...sweep.report.race import call_in_words, race_of, render_race
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
 from ..witness.view import Witness, witness_of

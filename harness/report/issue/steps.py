@@ -14,7 +14,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.trials import MESSAGE_FAULTS, Call, Trial
 from ...judging.remarks.disk_faults import point_of
-from ..race import call_in_words
+from ...sweep.report.race import call_in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -26,10 +26,10 @@ from splitbrain.systems.contract import SECOND
 from ...backends.capabilities import OWN_FILES, can
 from ...faults.base import CONNECTION_FAULTS
 from ...faults.crash_points import throughout
-from ...faults.kinds.administration import Maintenance
+from ...servers.faults.administration import Maintenance
 from ...faults.kinds.disk import DiskError, FullDisk
 from ...faults.kinds.process import Kill, Pause, PowerCut
-from ...faults.kinds.upgrade import Upgrade
+from ...servers.faults.upgrade import Upgrade
 from ...faults.plan import PlannedFault
 from .cases import Case, Episode
 from .chases import CHASE, chase

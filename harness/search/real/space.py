@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
-from ...faults.kinds.administration import Maintenance
+from ...servers.faults.administration import Maintenance
 from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of

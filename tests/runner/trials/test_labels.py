@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from splitbrain.runner.trials.labels.base import ANYTHING, without_values
-from splitbrain.runner.trials.labels.connection import MAX_LABEL_CHARACTERS, PROTOCOLS, ConnectionReader
-from splitbrain.runner.trials.labels.sql import label_of, may_write, tables_of
+from splitbrain.sweep.trials.labels.base import ANYTHING, without_values
+from splitbrain.sweep.trials.labels.connection import MAX_LABEL_CHARACTERS, PROTOCOLS, ConnectionReader
+from splitbrain.sweep.trials.labels.sql import label_of, may_write, tables_of
 
 SECRET = b"swordfish"
 

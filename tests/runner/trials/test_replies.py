@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from splitbrain.runner.trials.labels import resp as wire_format
-from splitbrain.runner.trials.labels.connection import ConnectionReader
+from splitbrain.sweep.trials.labels import resp as wire_format
+from splitbrain.sweep.trials.labels.connection import ConnectionReader
 
 from .test_labels import SECRET, SSL_REQUEST, STARTUP, postgres, resp
 

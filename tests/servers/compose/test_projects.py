@@ -12,7 +12,7 @@ import pytest
 from splitbrain import generators as gen
 from splitbrain.errors import UsageError
 from splitbrain.servers.compose.project import read_project
-from splitbrain.workloads.containers import TestCommands
+from splitbrain.servers.compose.workload import TestCommands
 
 from ..test_runs import plan, splitbrain
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.backends.idle.restarts import needs_true_time
+from splitbrain.idle.restarts import needs_true_time
 
 from ...judging.stories import killed, life, node, ns
 

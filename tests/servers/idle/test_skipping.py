@@ -10,7 +10,7 @@ import pytest
 
 import splitbrain
 from splitbrain.errors import UsageError
-from splitbrain.runner import idle_time
+from splitbrain.idle import waits
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space
@@ -96,7 +96,7 @@ def test_a_lease_that_is_renewed_never_lapses_while_time_is_skipped(tmp_path, la
 def test_a_node_whose_waits_are_out_of_reach_is_named_and_no_time_is_skipped(
     tmp_path, monkeypatch, language, style, said
 ):
-    monkeypatch.setattr(idle_time, "GIVE_UP_AFTER", 4 * SECOND)
+    monkeypatch.setattr(waits, "GIVE_UP_AFTER", 4 * SECOND)
     settings = {"holder": holder_in(language, tmp_path), "style": style}
     verdict = run(tmp_path, "Lease", "pause", "bystander", 3600, skip_idle="1h", settings=settings)
     assert (verdict.valid, skipped_seconds(verdict.run)) == ("unknown", 0)

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.search.sweep import messages
-from splitbrain.search.sweep.calls import calls_of
-from splitbrain.spec.trial_log import TrialLog
+from splitbrain.sweep import messages
+from splitbrain.sweep.calls import calls_of
+from splitbrain.sweep.trials.log import TrialLog
 
 from .wire import ADAPTER, Wire
 

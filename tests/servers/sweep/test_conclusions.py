@@ -13,10 +13,10 @@ from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan
 from splitbrain.findings.fingerprint import Fingerprint
 from splitbrain.search.real.search import Progress
-from splitbrain.search.sweep.grid import Experiment, Grid, Result, Script, resumed
-from splitbrain.search.sweep.steps import Observed, Steps
-from splitbrain.search.sweep.sweep import MAX_MISSES, MAX_TRIES_FOR_ANOTHER_WORKER, Sweep
-from splitbrain.search.sweep.verdict import verdict_of_sweep
+from splitbrain.sweep.grid import Experiment, Grid, Result, Script, resumed
+from splitbrain.sweep.steps import Observed, Steps
+from splitbrain.sweep.sweep import MAX_MISSES, MAX_TRIES_FOR_ANOTHER_WORKER, Sweep
+from splitbrain.sweep.verdict import verdict_of_sweep
 
 SPACE = SimpleNamespace(
     workloads=["w"], fixed=SimpleNamespace(nodes=None, bugs=()), system=SimpleNamespace(name="model")

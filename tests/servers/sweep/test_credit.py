@@ -5,8 +5,8 @@ from itertools import count
 
 import pytest
 
-from splitbrain.search.sweep.grid import Result
-from splitbrain.spec.trial_log import Message, TrialRecord
+from splitbrain.sweep.grid import Result
+from splitbrain.sweep.trials.log import Message, TrialRecord
 
 from .test_traffic import NIL, resp
 

@@ -8,8 +8,8 @@ import pytest
 from splitbrain.backends.events import DiskPoint
 from splitbrain.backends.lives import Life
 from splitbrain.faults.kinds.process import Kill, PowerCut
-from splitbrain.search.sweep import crash_points
-from splitbrain.search.sweep.grid import Found
+from splitbrain.sweep import crash_points
+from splitbrain.sweep.grid import Found
 from splitbrain.systems.contract import SECOND
 
 POINTS = (

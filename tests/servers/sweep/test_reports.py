@@ -7,10 +7,10 @@ import pytest
 
 from splitbrain.faults.trials import Call, Trial
 from splitbrain.plugins.libraries import library_versions
-from splitbrain.report.issue.trial_logs import lines_of_trial
-from splitbrain.report.race import brief, race_of, render_race, shorten_step
-from splitbrain.report.sweep import render_sweep
-from splitbrain.spec.trial_log import TrialRecord
+from splitbrain.sweep.report.trial_logs import lines_of_trial
+from splitbrain.sweep.report.race import brief, race_of, render_race, shorten_step
+from splitbrain.sweep.report.summary import render_sweep
+from splitbrain.sweep.trials.log import TrialRecord
 
 COLUMNS = ", ".join(f'"shop_order"."{name}"' for name in ("id", "state", "total", "created", "customer"))
 

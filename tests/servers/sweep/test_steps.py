@@ -6,7 +6,7 @@ from itertools import count
 
 import pytest
 
-from splitbrain.search.sweep.grid import Result
+from splitbrain.sweep.grid import Result
 
 from .test_traffic import NIL, resp
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.report.sweep import render_sweep
+from splitbrain.sweep.report.summary import render_sweep
 
 from ..test_runs import splitbrain
 

@@ -1,1 +1,0 @@
-"""Skips idle time on real processes: while all threads of all nodes sleep, their clocks move on together."""

@@ -1,0 +1,45 @@
+"""Remarks on the idle time that a run skipped, or might have skipped."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..spec.record import Outcome
+    from ..spec.run_spec import RunSpec
+
+OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "readable")
+"""The checks that more time may satisfy."""
+
+
+def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[CheckResult]) -> Iterator[str]:
+    """Say how much time was skipped, or that skipping may tell something late from something lost."""
+    if skipped := sum(skip.skipped for skip in outcome.skips):
+        total, true = outcome.ended / SECOND, (outcome.ended - skipped) / SECOND
+        yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of true time."
+    if skipped and any(result.violations for result in results):
+        yield (
+            "The violation was found after time had been skipped. To tell whether that caused it, "
+            "repeat the run with "
+            f"`splitbrain replay --true-time`, which takes about {outcome.ended / SECOND:,.0f} s."
+        )
+    if outcome.not_skipped and not outcome.lost:
+        yield f"Idle time could not be skipped: {outcome.not_skipped}."
+    could_skip = not spec.skip_idle and not spec.hosts and any(node.is_server for node in outcome.nodes)
+    was_late = any(
+        result.checker in OF_LATENESS or violation.kind == "LIVE"
+        for result in results
+        for violation in result.violations
+    )
+    if could_skip and was_late:
+        waited = outcome.ended - max((fault.ended or 0 for fault in outcome.faults), default=0)
+        yield (
+            f"The run waited {waited / SECOND:,.0f} s without a fault. If the system recovers by a longer "
+            "timer, add --skip-idle with more than that time, such as --skip-idle 2h."
+        )

@@ -1,0 +1,37 @@
+"""Says when idle time may be skipped although a node is on its way up.
+
+An agent starts a node, and looks for its port, by the true clock. So skipping would make a long outage of an
+ordinary restart. But a node may also wait for a timer before it comes up, or exit again and again until the
+lock of its last process has expired. It is then out anyway.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+if TYPE_CHECKING:
+    from ..backends.lives import NodeRecord
+
+TRUE_SHARE_OF_STARTUP = 2 / 3
+"""An ordinary start is over by then, and the rest lets open operations end before the node is overdue."""
+EXITS_OF_A_LOOP, SHORT_LIFE = 3, 10 * SECOND
+"""Docker too lets a container wait ever longer for its restart, unless it has lasted for 10 s."""
+
+
+def late_from(node: NodeRecord) -> int | None:
+    """Return from when on the start of a node takes unusually long, or None if it is not starting."""
+    if not node.lives or node.lives[-1].up is not None or node.lives[-1].ended is not None:
+        return None
+    return node.lives[-1].started + round(TRUE_SHARE_OF_STARTUP * node.startup * SECOND)
+
+
+def needs_true_time(node: NodeRecord, now: int) -> bool:
+    """Return whether a node is in an ordinary start, or its restart policy is about to begin one."""
+    if node.lives and node.lives[-1].restarts:
+        last = node.lives[-EXITS_OF_A_LOOP:]
+        failed = [life for life in last if life.restarts and not life.obeyed]
+        return sum(life.end - life.started < SHORT_LIFE for life in failed) < EXITS_OF_A_LOOP
+    late = late_from(node)
+    return late is not None and now < late

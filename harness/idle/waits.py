@@ -1,0 +1,157 @@
+"""Decides when a run with `--skip-idle` skips time. `idle/` does the skipping.
+
+Time moves only while no operation is open, but only operations can show that a system is back. So a long
+wait alternates: clients are held back for a *leg* of skipped time, and then ask for a moment in true time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.events import Skip
+from .restarts import late_from
+from ..faults.occurrence import Phase
+from ..runner.loop import NEVER, Phases
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ..backends.process_cluster import ProcessCluster
+    from ..faults.status import PlanStatus
+
+TRUE_START = 5 * SECOND
+"""A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
+TRUE_END = SECOND
+"""An outage ends in true time too, so that its end meets open operations."""
+OUTAGES = ("partition", "pause", "kill", "stop", "power-cut", "strict-power-cut", "blackout")
+"""The faults that need no true clock while they are on, as a delay of packets does."""
+LONG_OUTAGE = 120 * SECOND
+"""A shorter one is there to be under load throughout, so that a replica falls behind."""
+MIN_LEG, MAX_LEG = 20 * SECOND, 300 * SECOND
+"""Between these, a leg is as long as the wait so far. A run notices that much too late that it may go on."""
+ASKING = SECOND // 3
+TURN = SECOND // 20
+"""The true time after which the loop gets control back, to show progress and to notice an interrupt."""
+GIVE_UP_AFTER, MIN_SKIPPED = 60 * SECOND, 6 * SECOND
+"""If a true minute gains less than this, an hour would take most of an hour. The run then ends as unknown."""
+
+
+class IdleTime:
+    """The skipping of one run. Without the option it does nothing. Times are those of the run."""
+
+    def __init__(self, phases: Phases, cluster: ProcessCluster) -> None:
+        self._phases, self._cluster, self._skipper = phases, cluster, cluster.skipper
+        self._leg: Skip | None = None
+        """The leg that is under way: its start, its planned end, and what had been skipped before it."""
+        self._next_leg = 0
+        self._progress: tuple[int, int] | None = None
+        """The time, and how much had been skipped, when the current wait last got on."""
+
+    @property
+    def is_skipping(self) -> bool:
+        """Whether a leg is under way."""
+        return self._leg is not None
+
+    def turn(self, since: int, until: int, *, under_fault: bool = False) -> None:
+        """Do a little of skipping a wait that began at `since`, up to `until` at most. Call it often."""
+        skipper, interpreter, now = self._skipper, self._phases.interpreter, self._cluster.now()
+        if skipper is None:
+            return
+        if not since + TRUE_START <= now < until:
+            self.stop()
+            return
+        self._check_progress(now)
+        if self._leg is None:
+            if now < self._next_leg or skipper.obstacle:
+                return
+            # Under a fault, packets are meant to be lost.
+            if not under_fault and skipper.is_retransmitting():
+                self._next_leg = now + ASKING
+                return
+            self._leg = Skip(now, now + min(max(now - since, MIN_LEG), MAX_LEG), skipper.skipped)
+            interpreter.is_held = True
+        if now >= self._leg.end or skipper.obstacle:
+            self._end_leg()
+        elif interpreter.open_operations:
+            self._progress = None  # they end by their own timeout
+        else:
+            self._skip(min(self._leg.end, until))
+
+    def during_fault(self, plan_ends: int = NEVER) -> None:
+        """Do a little of skipping, if a long partition, pause or kill is on, or a node is late from one."""
+        if self._skipper is None:
+            return
+        status = self._phases.nemesis.status
+        lull = lull_of(status, OUTAGES)
+        if lull is not None and lull[1] - lull[0] >= LONG_OUTAGE:
+            self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
+            return
+        late = max(filter(None, map(late_from, self._cluster.records.values())), default=None)
+        next_fault = only_ending_until(status)
+        if late is None or next_fault is None:
+            self.stop()
+        else:
+            self.turn(late - TRUE_START, min(late + self._cluster.skippable, next_fault - TRUE_END))
+
+    def stall(self, until: int) -> None:
+        """Do a little of skipping for a trial. If its operation is open, that is meant to wait."""
+        if self._skipper is not None:
+            now = self._cluster.now()
+            self._leg = self._leg or Skip(now, until, self._skipper.skipped)
+            self._check_progress(now)
+            self._skip(until)
+
+    def stop(self) -> None:
+        """End the skipping of a wait."""
+        self._end_leg()
+        self._progress = None
+
+    def _skip(self, until: int) -> None:
+        self._phases.leave_out(self._cluster.skip_idle(until, TURN))
+
+    def _end_leg(self) -> None:
+        if self._leg is None or self._skipper is None:
+            return
+        now = self._cluster.now()
+        if skipped := self._skipper.skipped - self._leg.skipped:
+            self._cluster.skips.append(Skip(self._leg.start, now, skipped))
+        self._skipper.rest()
+        self._leg, self._next_leg = None, now + ASKING
+        self._phases.interpreter.is_held = False
+
+    def _check_progress(self, now: int) -> None:
+        assert self._skipper is not None
+        skipper = self._skipper
+        if self._progress is None or skipper.skipped - self._progress[1] >= MIN_SKIPPED:
+            self._progress = now, skipper.skipped
+            skipper.busy.clear()
+        elif now - self._progress[0] >= GIVE_UP_AFTER:
+            why = "the nodes kept restarting, retransmitting or setting very short timers"
+            if skipper.busy:
+                why = f"{skipper.busy.most_common(1)[0][0]} hardly ever slept"
+            self._phases.lost = (
+                f"The run gave up a wait that it could not skip: {skipper.obstacle or why}. Leave out "
+                "--skip-idle, and shorten the system's timers instead."
+            )
+
+
+def lull_of(status: PlanStatus, kinds: Collection[str]) -> tuple[int, int] | None:
+    """Return since when only faults of some kinds have been on, and when the plan next changes that."""
+    on = status.in_phase(Phase.ON)
+    is_changing = status.is_acting or status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ENDING, Phase.ENDED)
+    if not on or is_changing or any(each.entry.fault not in kinds for each in on):
+        return None
+    last_change = max(each.cleared or each.began or 0 for each in status.occurrences.values())
+    changes = [each.due or 0 for each in on]
+    changes += [each.wake for each in status.in_phase(Phase.WAITING)]
+    changes += filter(None, (series.next_wake() for series in status.series))
+    return last_change, min(changes)
+
+
+def only_ending_until(status: PlanStatus) -> int | None:
+    """Return when the next fault is planned, if all that have begun are over or just being ended."""
+    if status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ON, Phase.ENDED):
+        return None
+    return min((each.wake for each in status.in_phase(Phase.WAITING)), default=NEVER)

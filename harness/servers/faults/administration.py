@@ -1,0 +1,156 @@
+"""Faults that a server adapter defines: maintenance tasks, commands on a node, and membership changes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import TYPE_CHECKING, Annotated, ClassVar
+
+from msgspec import Meta
+
+from ...backends.base import ChangeMembers, Kill, Maintain, Restart, RunCommand, SpoilDisk
+from ...errors import UsageError
+from ..adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
+from ..roles import CommandFault  # noqa: TC001  as above
+from ...faults.base import Draw, Fault, Injection, Room
+from ...faults.evidence import Evidence, actions_succeeded
+from ...faults.targets import Cluster, ClusterView, choose, read_aim, resolve
+from ...faults.kinds.membership import check_one_target
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from ...faults.plan import PlannedFault
+
+
+@dataclass(frozen=True)
+class Maintenance(Fault):
+    """Call a `@maintenance` method of the adapter: once, or again `every` seconds after each success.
+
+    It took effect if the method returned at least once, on any target.
+    """
+
+    task: ClassVar[MaintenanceTask]
+    role: ClassVar[str] = ""
+    """The role that it runs on, if there are several."""
+    every: Annotated[float, Meta(gt=0)] | None = None
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw a node, and a task that repeats or doesn't. One that moves the leader is called once."""
+        if self.task.on_leader:
+            return Draw(None, {})
+        repeats = {"every": random.choice([0.1, 0.3, 1.0])} if room.turn % 2 == 0 else {}
+        return Draw(f"one of {self.role}" if self.role else "one", repeats)
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        """Check that a task of the leader aims at no other node."""
+        if self.task.on_leader and entry.target not in (None, *cluster.leaders):
+            raise UsageError(f"{entry.id}: {self.name} always runs on the leader; leave out the target.")
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Start the task on the target, a random node by default."""
+        if self.task.on_leader:  # each attempt looks for the leader anew, so it can begin without one
+            own = view.cluster.sets.get(self.role, view.nodes)
+            leading = tuple(node for node in view.leading[view.cluster.leaders[0]] if node in own)
+            nodes = leading[:1] or choose(view, random, 1, own)
+        else:
+            nodes = _targets(entry, view, random, self.role)
+        return Injection(
+            nodes=nodes,
+            begin=tuple(Maintain(node, entry.id, self.name, self.every) for node in nodes),
+            end=tuple(Maintain(node, entry.id, self.name, stop=True) for node in nodes),
+            took_effect=Evidence(actions_succeeded("end")),
+            has_ended=Evidence(lambda _: True),
+        )
+
+
+@cache
+def maintenance_fault(name: str, task: MaintenanceTask, role: str) -> type[Maintenance]:
+    """Return the fault for one task of an adapter."""
+    attributes: dict[str, object] = {"name": name, "summary": task.summary, "task": task, "role": role}
+    attributes |= {"minimum_nodes": 2 if task.on_leader else 1, "__module__": __name__}
+    return type(Maintenance.__name__, (Maintenance,), attributes)
+
+
+class Command(Fault):
+    """Run the command of a `@fault` method on the target, and that of its `undo` at the end.
+
+    It took effect if the command exited with status 0.
+    """
+
+    declared: ClassVar[CommandFault]
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw a node of the fault's role."""
+        del random
+        return Draw(f"one of {self.declared.role}" if self.declared.role else room.target("one"), {})
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        """Check that the target is of the fault's role: other nodes have no command for it."""
+        role, target = self.declared.role, entry.target
+        aim = read_aim(target, cluster) if isinstance(target, str) else None
+        nodes = target if isinstance(target, tuple) else aim.names if aim else cluster.nodes
+        if role and target is not None and not set(nodes) <= set(cluster.sets[role]):
+            raise UsageError(
+                f'{entry.id}: {self.name} is a fault of the role {role}; aim it at "one of {role}".'
+            )
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Run the command on the target, a random node by default. The actions on a node are in order."""
+        nodes, declared = _targets(entry, view, random, self.declared.role), self.declared
+        begin, end = (
+            tuple(RunCommand(node, entry.id, self.name, step, declared.damages) for node in nodes)
+            for step in ("begin", "end")
+        )
+        stopped = nodes if declared.stopped else ()
+        # What a command does to its node is not known, so that node need not serve meanwhile.
+        return Injection(nodes, (*map(Kill, stopped), *begin), (*end, *map(Restart, stopped)), lost=nodes)
+
+
+@cache
+def command_fault(name: str, declared: CommandFault) -> type[Command]:
+    """Return the fault for one `@fault` method of an adapter."""
+    attributes = {"name": name, "summary": declared.summary, "declared": declared, "__module__": __name__}
+    return type(Command.__name__, (Command,), attributes | {"stops_nodes": declared.stopped})
+
+
+def _targets(entry: PlannedFault, view: ClusterView, random: Random, role: str) -> tuple[str, ...]:
+    if entry.target is None and role:
+        return choose(view, random, 1, view.cluster.sets[role])
+    return resolve(entry, view, random, default=1)
+
+
+@dataclass(frozen=True)
+class ServerMembership(Fault):
+    """Kill a server, remove it from the cluster and empty its folder. At the end, add it and start it.
+
+    With `live` it is removed first and killed afterwards. The folder is emptied only once the removal is
+    confirmed: a member that forgets what it acknowledged would break any consensus protocol.
+    """
+
+    name = "membership"
+    summary = "remove a server from the cluster, and add it again with an empty folder"
+    minimum_nodes = 3
+    stops_nodes = True
+    overlaps = False  # a server that can't reach its peers may refuse to join
+    live: bool = False
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw the leader and a random server in turn."""
+        leaders = room.cluster.leaders
+        target = leaders[0] if room.turn % 2 == 0 and leaders else room.target("one")
+        return Draw(target, {"live": True} if random.random() < 0.5 else {})
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        del cluster
+        check_one_target(entry)
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Remove the target, a random server by default. The actions on one node are performed in order."""
+        (node,) = resolve(entry, view, random, default=1)
+        kill, remove = Kill(node), ChangeMembers(node, "remove")
+        return Injection(
+            nodes=(node,),
+            begin=(*((remove, kill) if self.live else (kill, remove)), SpoilDisk(node, "replace")),
+            end=(ChangeMembers(node, "add"), Restart(node), ChangeMembers(node, "await")),
+        )

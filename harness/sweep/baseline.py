@@ -1,0 +1,229 @@
+"""The *baseline runs*: trials without faults, from which the steps are learned.
+
+The *survey* makes each call in many states, to see where an operation behaves differently. The second run
+repeats each of those states, to see which messages always come, and makes each trial once without its fault.
+
+A survey doesn't wait for work in the background. If it leaves a write unexplained, a *thorough* one follows.
+That waits after every call, and listens for longer at rest, to hear slow timers.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import Enum, auto
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from ..backends.base import CLIENTS
+from ..faults.trials import FIRST_TWO_NODES, NAMES_OTHER_KEY
+from .trials.background import REST_SECONDS
+from .trials.labels.shapes import shape_of_result
+from .declared import Declared
+from .grid import Script
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from .trials.log import Message, TrialLog, TrialRecord
+    from .calls import Calls
+    from .rest import Rest
+
+REPEATS = 3
+THOROUGH_REST_SECONDS, BRIEF_REST_SECONDS = 12.0, 0.1
+FROM_SECOND_NODE = (1, 0)
+
+
+class Purpose(Enum):
+    """What a trial without faults is to show."""
+
+    FIRST = auto()
+    """It warms a node up, and shows what an operation does only the first time."""
+    FRESH_KEY = auto()
+    OWN_KEY = auto()
+    """Whether it does more on one of the workload's keys, as where data is seeded."""
+    PAIR = auto()
+    """What it does after one other operation."""
+    SEQUENCE = auto()
+    """What it does after several. The workload's calls on a key are made in the workload's order."""
+    REPEAT = auto()
+    CONTROL = auto()
+    """That a trial passes without its fault. Only then can the fault be the cause of anything."""
+
+
+class Planned(NamedTuple):
+    """One trial of a baseline run."""
+
+    purpose: Purpose
+    script: Script
+
+
+def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[Script]:
+    """Return each operation after its declared set-up: on the first node, and then on the second."""
+    places = [FIRST_TWO_NODES, *[FROM_SECOND_NODE] * calls.has_several_nodes]
+    return [
+        Script(name, declared.get(name, Declared()).before, nodes=nodes)
+        for nodes in places
+        for name in calls.names
+    ]
+
+
+def plan_survey(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: bool) -> list[Planned]:
+    """Return the trials of a survey."""
+    fresh = on_fresh_keys(calls, declared)
+    before = {script.operation: script.before for script in fresh}
+    planned = [Planned(Purpose.FRESH_KEY, replace(script, listens=True)) for script in fresh]
+    if calls.has_fresh_keys:
+        planned += [
+            Planned(Purpose.OWN_KEY, Script(name, before[name], listens=True, on_own_key=True))
+            for name in calls.names
+        ]
+    planned += [
+        Planned(Purpose.PAIR, Script(name, (*before[name], earlier), listens=is_thorough))
+        for name in calls.names
+        for earlier in calls.on_same_key(name)
+    ]
+    planned += _sequences(calls, before, listens=is_thorough)
+    rests = (REST_SECONDS, THOROUGH_REST_SECONDS) if is_thorough else (0.0, REST_SECONDS)
+    return _framed(fresh, planned, *rests)
+
+
+def plan_repeats(
+    fresh: Sequence[Script], ways: Iterable[Script], controls: Iterable[Script], survey: TrialLog | None
+) -> list[Planned]:
+    """Return the trials of the second baseline run. Workloads of jobs have had no survey."""
+    planned = [Planned(Purpose.REPEAT, replace(way, listens=True)) for way in ways for _ in range(REPEATS)]
+    planned += [Planned(Purpose.CONTROL, script) for script in controls]
+    if survey is None:  # the trials wait for their jobs, so none is left over
+        return _framed(fresh, planned, 0.0, 2 * REST_SECONDS)
+    return _framed(
+        fresh, planned, *((REST_SECONDS, REST_SECONDS) if survey.idle else (0.0, BRIEF_REST_SECONDS))
+    )
+
+
+def _framed(
+    fresh: Sequence[Script], planned: list[Planned], rest_before: float, rest_after: float
+) -> list[Planned]:
+    """Put the first calls in front, with a rest before them and one after them.
+
+    Polls may get other replies once there is data, so the second rest is needed. The first one lets the first
+    calls wait for their work in the background, which would otherwise be taken for periodic.
+    """
+    firsts = [replace(fresh[0], rest=rest_before), *fresh[1:]]
+    firsts[-1] = replace(firsts[-1], listens=bool(rest_before))
+    planned[0] = planned[0]._replace(script=replace(planned[0].script, rest=rest_after))
+    # The last trial waits, or what the others have left to workers would never be heard.
+    planned[-1] = planned[-1]._replace(script=replace(planned[-1].script, listens=True))
+    return [*(Planned(Purpose.FIRST, script) for script in firsts), *planned]
+
+
+def _sequences(calls: Calls, before: Mapping[str, tuple[str, ...]], *, listens: bool) -> Iterator[Planned]:
+    for sequence in calls.sequences:
+        # The workload makes its own calls in due course. Other set-up that `sweeps` names is needed first.
+        named = dict.fromkeys(earlier for name, _ in sequence for earlier in before[name])
+        set_up = tuple(earlier for earlier in named if earlier not in calls.names)
+        for place, (name, number) in enumerate(sequence):
+            script = Script(name, samples=(number,), listens=listens)
+            script = replace(script, goes_on=True) if place else replace(script, before=set_up)
+            yield Planned(Purpose.SEQUENCE, script)
+
+
+@dataclass(eq=False)
+class BaselineCall:
+    """The operation of a trial without faults, as planned and as recorded.
+
+    `earlier` are the calls of its sequence before it. It `is_settled` if it began after the background work
+    of all earlier calls, and waited for its own.
+    """
+
+    purpose: Purpose
+    script: Script
+    record: TrialRecord
+    rest: Rest
+    is_settled: bool = False
+    earlier: Sequence[BaselineCall] = ()
+
+    @property
+    def name(self) -> str:
+        return self.script.operation
+
+    @cached_property
+    def messages(self) -> list[Message]:
+        """What was sent from its start until the next call. A blocking pop counts from its reply."""
+        record = self.record
+        own = (message for message in (*record.messages, *record.others) if message.side == "operation")
+        return sorted(own, key=lambda one: one.sent if one.sent >= record.began else one.answered or one.sent)
+
+    def may_await(self, message: Message) -> bool:
+        """Return whether a request was made and answered during the operation, and not by a worker."""
+        if message.answered is None or message.asker in self.rest.workers:
+            return False
+        # A client may go on before the body of a reply has come.
+        has_ended = message.answered <= self.record.completed or message.asker == CLIENTS
+        return self.record.began <= message.sent <= self.record.completed and has_ended
+
+    def may_cause(self, message: Message) -> bool:
+        """Return whether a message can't be left over from an earlier call."""
+        if self.may_await(message):
+            return True
+        return self.is_settled and not (
+            message.asker in self.rest.workers and NAMES_OTHER_KEY in message.marks
+        )
+
+    @cached_property
+    def awaited(self) -> list[Message]:
+        return list(filter(self.may_await, self.messages))
+
+    @cached_property
+    def writes(self) -> list[Message]:
+        """The requests that it waited for, and that may have changed data."""
+        return [one for one in self.awaited if one.may_write and one.asked not in self.rest.services]
+
+    @property
+    def status(self) -> str:
+        """The reply to our client's last request, such as an HTTP status."""
+        return next((message.reply for message in reversed(self.messages) if message.asker == CLIENTS), "")
+
+    @property
+    def result(self) -> tuple[str, str]:
+        """Its outcome, and the shape of what it returned. A counter has the same result each time."""
+        return self.record.outcome, shape_of_result(self.record.result)
+
+    @property
+    def effect(self) -> tuple[tuple[str, str], bool]:
+        """Its result, and whether it may have written."""
+        return self.result, bool(self.writes)
+
+    @cached_property
+    def way(self) -> Script:
+        """The script that leads a fresh key to the state in which the call began."""
+        script = self.script
+        if not self.earlier:
+            is_first = self.purpose is Purpose.FIRST
+            return Script(
+                self.name, script.before, samples=script.samples, nodes=script.nodes, is_first=is_first
+            )
+        needed = [call.script for call in self.earlier if call.writes or call.name == self.name]
+        return Script(
+            self.name,
+            (*self.earlier[0].script.before, *(one.operation for one in needed)),
+            samples=tuple(sample for one in (*needed, script) for sample in one.samples),
+        )
+
+
+def calls_in(planned: Sequence[Planned], log: TrialLog, rest: Rest) -> list[BaselineCall]:
+    """Return the calls of a baseline run that has made all its trials."""
+    calls: list[BaselineCall] = []
+    for (purpose, script), record in zip(planned, log.trials, strict=True):
+        follows_quiet = bool(script.rest) or (bool(calls) and calls[-1].script.listens)
+        is_settled = script.listens and follows_quiet and purpose not in (Purpose.FIRST, Purpose.CONTROL)
+        earlier = [*calls[-1].earlier, calls[-1]] if script.goes_on else []
+        calls.append(BaselineCall(purpose, script, record, rest, is_settled, earlier))
+    return calls
+
+
+def reply_of(message: Message) -> str:
+    """Return the kind of a message's reply. The number of rows doesn't count, unless there are none."""
+    return re.sub(r"^[1-9]\d* rows?$", "rows", message.reply)

@@ -1,0 +1,49 @@
+"""An adapter's `sweeps`: the user's own choice of an operation's rivals, and of what runs around it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..errors import UsageError, meant
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+
+class Declared(NamedTuple):
+    """An entry of an adapter's `sweeps`: the operations that race with one, follow it and precede it."""
+
+    rivals: tuple[str, ...] = ()
+    then: tuple[str, ...] = ()
+    before: tuple[str, ...] = ()
+
+
+def read_declared(system: type, operations: Collection[str], others: Collection[str]) -> dict[str, Declared]:
+    """Return an adapter's `sweeps`. `others` are operations that can't be swept, but may be named beside one.
+
+    Raises:
+        UsageError: it is malformed.
+    """
+    where, sweeps = f"`sweeps` of {system.__name__}", getattr(system, "sweeps", {})
+    form = f'{where} must look like {{"order": (["cancel"], ["status"])}}: rivals, then what runs afterwards.'
+
+    def names(given: Any, known: Collection[str]) -> tuple[str, ...]:
+        if isinstance(given, str):
+            given = [given]
+        if not isinstance(given, list | tuple) or not all(isinstance(name, str) for name in given):
+            raise UsageError(form)
+        for name in sorted(set(given).difference(known)):
+            raise UsageError(
+                f"{where}: there is no operation {name!r}{meant(name, known)}; there are {', '.join(known)}."
+            )
+        return tuple(given)
+
+    if not isinstance(sweeps, dict):
+        raise UsageError(form)
+    declared = {}
+    for operation in names(list(sweeps), operations):
+        entry = sweeps[operation]
+        if not isinstance(entry, tuple | list) or not 2 <= len(entry) <= len(Declared._fields):
+            raise UsageError(form)
+        declared[operation] = Declared(*(names(part or (), (*operations, *others)) for part in entry))
+    return declared

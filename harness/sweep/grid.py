@@ -1,0 +1,192 @@
+"""The experiments of a sweep, each one fault at one step, and the file that keeps their results."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import TYPE_CHECKING, Literal
+
+from msgspec import Struct, json
+
+from .. import __version__
+from ..errors import UsageError
+from ..faults.plan import Trigger
+from ..faults.trials import FIRST_TWO_NODES, MessageFault, NodePair
+from ..store.directory import is_run
+from ..support.typed_json import from_json, load_json, replace_file
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+RIVAL_PLACES = {
+    (True, False): "on another key",
+    (False, True): "on the same node",
+    (True, True): "on another key and the same node",
+}
+"""The words for a rival, by whether it has a key of its own and whether it shares the operation's node."""
+
+
+class Result(StrEnum):
+    """What became of an experiment, the worst first. Only `OK` is a pass."""
+
+    BROKEN = "broken"
+    NOT_JUDGED = "not judged"
+    NOT_REACHED = "not reached"
+    NOT_TRIED = "not tried"
+    OK = "ok"
+
+
+class Expected(Struct, frozen=True):
+    """What the message of a step was like without faults: the kinds of its reply, the commonest first."""
+
+    replies: tuple[str, ...] = ("",)
+    may_write: bool = False
+    names_key: bool = False
+    """Whether its request always had the key."""
+    is_awaited: bool = False
+    """Whether it always came and was answered while the operation ran."""
+
+
+class Script(Struct, frozen=True, tag="messages"):
+    """A trial whose operations are only named. They get their key and values when a run is planned."""
+
+    operation: str
+    before: tuple[str, ...] = ()
+    rival: str | None = None
+    faults: tuple[MessageFault, ...] = ()
+    reads: tuple[str, ...] = ()
+    then: tuple[str, ...] = ()
+    listens: bool = False
+    on_own_key: bool = False
+    """Whether it gets one of the workload's keys, also where others get fresh ones."""
+    goes_on: bool = False
+    """Whether it keeps the key of the trial before it."""
+    samples: tuple[int, ...] = ()
+    """Which of the workload's calls of each name give their values to the operation and those just before."""
+    is_first: bool = False
+    """Whether it has to be the first operation on its cluster."""
+    rest: float = 0.0
+    has_two_keys: bool = False
+    """Whether the rival has a key of its own, which gets the same calls before and afterwards."""
+    nodes: NodePair = FIRST_TWO_NODES
+    repeats: int = 0
+    expected: Expected = Expected()
+    """What its last fault has to strike."""
+
+    @property
+    def calls_on_a_key(self) -> int:
+        """How many calls it makes on one key, if none is repeated."""
+        has_rival = self.rival is not None and not self.has_two_keys
+        return len(self.before) + 1 + has_rival + 2 * len(self.reads) + len(self.then)
+
+    @property
+    def named_rival(self) -> str | None:
+        """The rival as the grid names it."""
+        is_apart, is_beside = self.has_two_keys, self.nodes[0] == self.nodes[1]
+        if not (is_apart or is_beside):
+            return self.rival
+        return f"{self.rival} {RIVAL_PLACES[is_apart, is_beside]}"
+
+
+class Crash(Struct, frozen=True, tag="disk"):
+    """A fault at a crash point or at none, and the maintenance task that leads there."""
+
+    fault: str
+    when: Trigger | None
+    task: str | None = None
+    period: float = 0.0
+    """The seconds between two calls at that point on one node."""
+
+
+class Found(Struct, frozen=True):
+    """A violation, and the run that has it."""
+
+    kind: str
+    finding: str
+    summary: str
+    run: str
+    found_after: float
+    is_certain: bool = True
+    """False if the run repeated the workload's final operations, which a workload need not allow."""
+    has_faults: bool = True
+
+
+class Experiment(Struct, kw_only=True, eq=False):
+    """One fault at one step. `group` is the heading of its row in the grid, such as an operation's name."""
+
+    group: str
+    step: str
+    fault: str
+    rival: str | None = None
+    how: Script | Crash
+    tier: int = 1
+    is_promising: bool = False
+    """Whether it is of a kind that shows most bugs. Those are tried first within their tier."""
+    result: Result = Result.NOT_TRIED
+    found: list[Found] = []
+    why: str = ""
+    """Why it was not judged."""
+    run: str | None = None
+    attempts: int = 0
+    misses: int = 0
+    """How often its fault did not strike its step."""
+    struck_reply: str | None = None
+    """The kind of reply for which it was credited."""
+    workers: list[str] = []
+    """The worker that each of its passing tries struck, if several could have taken the work."""
+    was_turned_away: bool = False
+    """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
+    rival_failed: bool = False
+    """Whether it passed with a rival that failed, although that never does without faults."""
+    was_alone: bool = False
+    """Whether its result is from a fresh cluster that had no other fault."""
+
+    @property
+    def name(self) -> tuple[str | None, ...]:
+        return self.group, self.step, self.fault, self.rival
+
+
+class Grid(Struct, kw_only=True):
+    """The state of a sweep. `digest` stands for the options and the code with which it began."""
+
+    version: Literal[1] = 1
+    digest: str
+    experiments: list[Experiment] = []
+    in_shared_runs: list[Found] = []
+    """Violations of runs with several experiments. One that no single experiment shows is still reported."""
+    baselines: list[str] = []
+    """The names of the runs from which the steps were learned. A resumed sweep reads them again."""
+    splitbrain: str = ""
+    """The version that planned those runs."""
+    has_run_load: bool = False
+
+    def confirmed(self) -> Iterator[tuple[Found, Experiment | None]]:
+        """Yield what the plain load has shown, and what each experiment has shown alone."""
+        yield from ((found, None) for found in self.in_shared_runs if not found.has_faults)
+        for experiment in self.experiments:
+            yield from ((found, experiment) for found in experiment.found if experiment.was_alone)
+
+    def save(self, path: Path) -> None:
+        replace_file(path, json.encode(self), "The sweep")
+
+
+def resumed(path: Path, digest: str) -> Grid:
+    """Return the grid of an earlier sweep, in which whatever was not decided is to be tried again.
+
+    Raises:
+        UsageError: there is none, or its results say nothing about this code and these options.
+    """
+    if not path.exists():
+        raise UsageError(f"There is no sweep to resume in {path.parent}; leave out --resume.")
+    grid = from_json(Grid, load_json(path, "The sweep"), f"The sweep {path}")
+    if grid.digest != digest:
+        raise UsageError(f"The sweep in {path} had other options or other code; leave out --resume.")
+    has_baselines = bool(grid.baselines) and all(is_run(path.parent / name) for name in grid.baselines)
+    if grid.splitbrain != __version__ or not has_baselines:
+        # The steps have to be learned anew and may differ, so only the findings carry over.
+        grid.baselines, grid.splitbrain = [], __version__
+        grid.experiments = [experiment for experiment in grid.experiments if experiment.found]
+    for experiment in grid.experiments:
+        if experiment.result not in (Result.OK, Result.BROKEN):
+            experiment.result, experiment.attempts, experiment.misses = Result.NOT_TRIED, 0, 0
+    return grid

@@ -1,0 +1,209 @@
+"""A trial as two columns: the messages of an operation and of its rival, in the order in which they ran."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+from itertools import zip_longest
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...backends.base import CLIENTS
+from ...faults import trials
+from ...faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
+from ..trials.idle import unasked_roles
+from ..trials.labels.base import ANYTHING
+from ..trials.labels.sql import first_table, verb_and_table
+from ..trials.log import Message, TrialRecord
+from ...support.typed_json import from_json
+from ...report.text import GAP, as_json, shorten, wrap
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+MAX_LINES = 80
+BRIEF_CHARACTERS = 60
+"""A longer statement is shown as its verb and its table."""
+WAITED_NS = 100_000_000
+MAX_LABEL_CHARACTERS = 160
+STRUCK = {
+    trials.LOSE_REQUEST: "request lost",
+    trials.LOSE_REPLY: "reply lost",
+    trials.KILL: "killed before it got the reply",
+}
+
+
+class Line(NamedTuple):
+    """One event. `note` says what the fault did to it, if anything."""
+
+    time: int
+    is_rival: bool
+    text: str
+    note: str = ""
+    brief: str = ""
+    """The text with a long statement as its verb and table."""
+    weight: int = 0
+    """How much it matters, if not all lines can be shown."""
+
+
+@dataclass(frozen=True)
+class Race:
+    """A trial to draw. `titles` has the heading of each column: one if no rival ran meanwhile."""
+
+    trial: Trial
+    record: TrialRecord
+    titles: list[str]
+    lines: list[Line]
+    sentence: str
+    left_out: int = 0
+
+    def abridged(self, most: int) -> Race:
+        """Return the race with brief lines. Of more than `most`, those that matter most are kept."""
+        kept = list(range(len(self.lines)))
+        if len(kept) > most:
+            struck = next((place for place in kept if self.lines[place].note), 0)
+            kept = [place for place in kept if self.lines[place].weight]
+            kept.sort(key=lambda place: (-self.lines[place].weight, abs(place - struck)))
+        lines = [self.lines[place]._replace(text=self.lines[place].brief) for place in sorted(kept[:most])]
+        return replace(self, lines=lines, left_out=len(self.lines) - len(lines))
+
+
+def race_of(context: Mapping[str, Any] | None) -> Race | None:
+    """Return the trial in the context of a verdict, if it has one."""
+    if not context or "trial" not in context:
+        return None
+    trial = from_json(Trial, context["trial"]["planned"], "The verdict's trial")
+    record = from_json(TrialRecord, context["trial"]["recorded"], "The verdict's trial")
+    struck = trial.faults[: record.struck]
+    shown = [one for one in _worth_showing(record) if one.side != "later" or one.fault or not trial.then]
+    lines = sorted(
+        line._replace(
+            brief=line.text.replace(_label(message), brief(message.label)), weight=_weight(message, shown)
+        )
+        for message in shown
+        for line in _lines(message, record, struck[0])
+    )
+    first_fault = next((number for number, line in enumerate(lines) if line.note), 0)
+    start = max(0, first_fault - MAX_LINES // 3)
+    titles = [call_in_words(trial.operation)]
+    if trial.rival is not None and struck[0].fault in trials.HOLDS:
+        titles.append(f"its rival, {call_in_words(trial.rival)}")
+    faults = "; then ".join(f"{fault}: {MESSAGE_FAULTS[fault.fault]}" for fault in struck)
+    return Race(trial, record, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
+
+
+def call_in_words(call: Call) -> str:
+    return " ".join([call.f, *(as_json(part) for part in (call.key, call.value) if part is not None)])
+
+
+def brief(step: str) -> str:
+    """Return a step or a label with a long statement as its verb and table: `SELECT … FROM orders`."""
+    parts = re.fullmatch(r"(\S+ > \S+: )?(.*?)( #\d+)?", step, re.DOTALL)
+    assert parts is not None
+    link, statement, occurrence = parts.groups("")
+    is_generated = re.search(r'"\w+"\."\w+"', statement) is not None
+    found = verb_and_table(statement)
+    if found is None or (len(statement) <= BRIEF_CHARACTERS and not is_generated):
+        return step
+    return f"{link}{found}{occurrence}"
+
+
+def shorten_step(step: str, longest: int) -> str:
+    """Shorten a step or a label. An ORM lists every column first, so those go rather than the table."""
+    table = first_table(step)
+    if len(step) <= longest or table is None or step[: table.end()] in shorten(step, longest):
+        return shorten(step, longest)
+    rest = f"… {step[table.start() :]}"
+    head = min(table.start(), max(longest // 3, longest - len(rest)))
+    if head == table.start():
+        return step[: longest - 1] + "…"
+    kept = step[:head] + rest
+    return kept if len(kept) <= longest else kept[: longest - 1] + "…"
+
+
+def _worth_showing(record: TrialRecord) -> Iterator[Message]:
+    """Leave out polls, and what was run afterwards to look at the result."""
+    follows_a_key = any(message.names_key for message in record.messages)
+    workers = unasked_roles(record.messages)
+    for message in (*record.messages, *(other for other in record.others if other.fault)):
+        if message.fault:
+            yield message
+        elif follows_a_key and message.asker in workers:
+            if message.names_key:
+                yield message
+        elif message.side != "later":
+            yield message
+
+
+def _label(message: Message) -> str:
+    return shorten_step(message.label, MAX_LABEL_CHARACTERS)
+
+
+def _weight(message: Message, shown: Sequence[Message]) -> int:
+    """The struck request and the calls matter most, then all that uses the same data, then other writes."""
+    struck = [other for other in shown if other.fault]
+    if message.asker == CLIENTS or any(other.kind == message.kind for other in struck):
+        return 3 + bool(message.fault)
+    data = {*message.touches} - {ANYTHING}
+    if any(data.intersection(other.touches) for other in struck):
+        return 2
+    return int(message.may_write and bool(data))
+
+
+def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> Iterator[Line]:
+    is_rival = message.side == "rival"
+    asked = f"{message.node} > {message.asked}: {_label(message)}"
+    if message.side == "either":
+        asked = f"(either of the two) {asked}"
+    answered = asked
+    if message.reply and message.reply != message.label:
+        answered += f" -> {message.reply}"
+    # A statement that waits for a lock runs when it is answered. A service starts work when it is asked.
+    time = message.sent
+    is_to_service = any(other.asker == message.asked for other in record.messages)
+    if message.answered and not is_to_service and _has_waited(message):
+        time = message.answered
+    if message.released is None:
+        yield Line(time, is_rival, answered, STRUCK.get(message.fault or "", ""))
+        return
+    held = "held"
+    if first_fault.seconds:
+        held += f" for {first_fault.seconds:g} s"
+    if first_fault.strikes_reply:
+        yield Line(time, is_rival, answered, f"reply {held}")
+        yield Line(message.released, is_rival, f"that reply reaches {message.node}", "let go")
+    else:
+        yield Line(message.sent, is_rival, asked, held)
+        yield Line(max(time, message.released), is_rival, answered, "let go")
+
+
+def _has_waited(message: Message) -> bool:
+    return trials.REPLY_NAMES_KEY in message.marks or (message.answered or 0) - message.sent > WAITED_NS
+
+
+def _in_one_row(text: str, column: int) -> str:
+    """Drop the nodes of a line, and then what follows the table of its statement. The reply stays."""
+    request, arrow, reply = (text.partition(": ")[2] or text).partition(" -> ")
+    room = max(column - len(arrow + reply), column // 2)
+    return (
+        (request if len(request) <= room else shorten(request.replace(" … FROM", ""), room)) + arrow + reply
+    )
+
+
+def render_race(race: Race, width: int, *, is_narrow: bool = False) -> list[str]:
+    """Return the columns as lines of text. `is_narrow` shortens messages instead of wrapping them."""
+    separator = " | "
+    column = (width - len(separator) * (len(race.titles) - 1)) // len(race.titles)
+    rows = [race.titles, ["-" * column] * len(race.titles)]
+    for line in race.lines:
+        cells = [""] * len(race.titles)
+        cells[line.is_rival] = line.text
+        if is_narrow and len(line.text) > column:
+            cells[line.is_rival] = _in_one_row(line.text, column)
+        if line.note:
+            cells[line.is_rival] += f" [{line.note.upper()}]"
+        rows.append(cells)
+    return [
+        separator.join(part.ljust(column) for part in parts).rstrip()
+        for row in rows
+        for parts in zip_longest(*(wrap(cell, column, rest=GAP) for cell in row), fillvalue="")
+    ]

@@ -1,0 +1,201 @@
+"""The verdict of a sweep, for the terminal and as a page: a grid of steps by faults, and each finding."""
+
+from __future__ import annotations
+
+import re
+from itertools import groupby
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..grid import RIVAL_PLACES
+from ...store.directory import RunDirectory, is_run
+from ...report.pages import render
+from .race import Race, brief, race_of, render_race, shorten_step
+from ...report.text import GAP, plural, printable, terminal_width, wrap
+from ...report.verdict import WORDS, command_line, headline, indented, joined
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..grid import Experiment, Found
+
+MIN_STEP_WIDTH = 30
+MAX_RACE_LINES, MAX_RACE_ROWS = 14, 23
+"""The messages of a race in the terminal, and the rows that they may take."""
+SHORT_RESULTS = {"not reached": "missed", "not judged": "unjudged", "not tried": "."}
+LEGEND = {
+    "not reached": "missed: the fault did not strike this step",
+    "not judged": "unjudged: the run proved nothing",
+    "not tried": "a dot: not tried yet",
+}
+
+
+def render_sweep(verdict: Mapping[str, Any]) -> str:
+    """Return the verdict as text."""
+    width = terminal_width()
+    remarks = [line for remark in verdict["remarks"] for line in wrap(brief_heading(remark), width, GAP)]
+    findings = [_finding(violation, width) for violation in verdict["violations"]]
+    effort = f"{plural(verdict['runs'], 'run')} in {verdict['seconds']:.0f} s."
+    return joined(
+        [
+            [*headline({**verdict, "reason": brief_heading(verdict["reason"])}, width), *remarks],
+            _grid(verdict, width),
+            _not_struck(verdict["messages"], width),
+            *findings,
+            [
+                effort,
+                *(f"steps:  {run}" for run in verdict["learned_from"][-1:]),
+                f"page:   {verdict['page']}",
+            ],
+        ]
+    )
+
+
+def render_sweep_page(verdict: Mapping[str, Any]) -> str:
+    """Return the verdict as a page."""
+    findings = [
+        {
+            **violation,
+            "sentence": _cause_in_words(violation),
+            "race": _race_in(violation),
+            "command": command_line("repeat", "replay", violation["run"]).removeprefix("repeat: "),
+        }
+        for violation in verdict["violations"]
+    ]
+    numbers = {finding["kind"]: number for number, finding in reversed(list(enumerate(findings, start=1)))}
+    return render(
+        "sweep.html",
+        verdict=verdict,
+        word=WORDS[verdict["valid"]],
+        groups=_groups(verdict),
+        findings=findings,
+        numbers=numbers,
+    )
+
+
+def announcement(found: Found, experiment: Experiment | None) -> str:
+    """Return the line that shows a finding while the sweep goes on."""
+    cause = "the plain load"
+    if experiment is not None:
+        cause = f"{experiment.fault} at `{brief(experiment.step)}` ({brief_heading(experiment.group)})"
+    return printable(f"Found {found.kind} by {cause}: {found.summary} See {found.run}")
+
+
+def brief_heading(heading: str) -> str:
+    """Return a heading or a sentence in which each step between backticks is brief."""
+    return re.sub(r"`([^`]+)`", lambda step: f"`{brief(step[1])}`", heading)
+
+
+def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
+    """Return the rows under each heading, which names the rivals that were tried."""
+    groups, places = [], tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
+    for name, grouped in groupby(verdict["grid"], key=lambda row: str(row["group"])):
+        rows, heading = list(grouped), name
+        named = (rival for row in rows for cell in row["cells"].values() for rival in cell["rivals"])
+        if rivals := dict.fromkeys(rival for rival in named if not rival.endswith(places)):
+            heading += f" (rivals: {', '.join(rivals)})"
+        groups.append((heading, rows))
+    return groups
+
+
+def _cell_text(cell: Mapping[str, Any] | None) -> str:
+    if cell is None:
+        return "-"
+    return printable("+".join(cell["kinds"]) or SHORT_RESULTS.get(cell["result"], cell["result"]))
+
+
+def _is_folded(row: Mapping[str, Any]) -> bool:
+    return all(cell["result"] in ("ok", "not tried") for cell in row["cells"].values())
+
+
+def _folded(rows: Sequence[Mapping[str, Any]]) -> str:
+    """Count rows that have nothing to show."""
+    results = [{cell["result"] for cell in row["cells"].values()} for row in rows]
+    counts = {"all ok": results.count({"ok"}), "not tried yet": results.count({"not tried"})}
+    counts["ok so far"] = len(rows) - sum(counts.values())
+    return ", ".join(f"{plural(count, 'step')} {words}" for words, count in counts.items() if count)
+
+
+def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
+    """Return the rows that need a look. The others are counted under each heading, and are on the page."""
+    shown = [row for row in verdict["grid"] if not _is_folded(row)]
+    faults = list(verdict["faults"])
+    parts = [fault.rpartition("-") for fault in faults]
+    widths = [
+        max(len(top), len(bottom), *(len(_cell_text(row["cells"].get(fault))) for row in shown))
+        for fault, (top, _, bottom) in zip(faults, parts, strict=True)
+    ]
+    longest_step = max((len(brief(row["step"])) for row in shown), default=0)
+    room = width - sum(widths) - len(GAP) * (len(widths) + 1)
+    step_width = min(longest_step, max(MIN_STEP_WIDTH, room))
+
+    def line(step: str, cells: Sequence[str]) -> str:
+        padded = (cell.ljust(own) for cell, own in zip(cells, widths, strict=True))
+        return GAP.join(
+            ["", shorten_step(printable(brief(step)), step_width).ljust(step_width), *padded]
+        ).rstrip()
+
+    heads = [line("", [part[place] for part in parts]) for place in (0, 2)]
+    lines = list(filter(None, heads)) if shown else []
+    for heading, rows in _groups(verdict):
+        folded = _folded(list(filter(_is_folded, rows)))
+        if all(map(_is_folded, rows)):
+            lines += wrap(f"{brief_heading(heading)}: {folded}", width, rest=GAP)
+            continue
+        lines += wrap(brief_heading(heading), width)
+        lines += [
+            line(row["step"], [_cell_text(row["cells"].get(fault)) for fault in faults])
+            for row in rows
+            if not _is_folded(row)
+        ]
+        lines += [f"{GAP}and {folded}"] if folded else []
+    results = {cell["result"] for row in shown for cell in row["cells"].values()}
+    if legend := [meaning for result, meaning in LEGEND.items() if result in results]:
+        lines += wrap(f"({'; '.join(legend)})", width)
+    return lines
+
+
+def _not_struck(messages: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+    """Count the kinds of message that have no trial. Those that withhold the pass are named in a remark."""
+    groups = [group for group in messages if group["status"] not in ("struck", "not-struck")]
+    lines = [
+        line
+        for group in groups
+        for line in wrap(f"{group['meaning']}: {plural(len(group['kinds']), 'kind')}", width, GAP)
+    ]
+    return ["Not struck (the page lists them):", *lines] if lines else []
+
+
+def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
+    lines = wrap(f"{violation['finding']}: {violation['summary']}", width, rest=GAP)
+    lines += wrap(brief_heading(_cause_in_words(violation)), width, GAP)
+    race = _race_in(violation)
+    if race is not None:
+        race = race.abridged(MAX_RACE_LINES)
+        more = [f"The page has {plural(race.left_out, 'more message')}."] if race.left_out else []
+        rows = render_race(race, width - len(GAP))
+        if len(rows) > MAX_RACE_ROWS:
+            rows = render_race(race, width - len(GAP), is_narrow=True)
+        lines += ["", *indented([*rows, *more]), ""]
+    return [*lines, *indented([command_line("repeat", "replay", violation["run"])])]
+
+
+def _cause_in_words(violation: Mapping[str, Any]) -> str:
+    cause = violation["cause"]
+    if cause is None and not violation["has_faults"]:
+        return "The workload's plain load showed it, without any fault."
+    if cause is None:
+        return "No trial showed it alone, so its cause is not known."
+    fault = f"{cause['fault']} at `{cause['step']}` ({cause['group']})"
+    if cause["rival"]:
+        fault += f", with the rival {cause['rival']}"
+    if cause["was_alone"]:
+        return f"Shown on a fresh cluster by {fault}."
+    return f"It showed on a shared cluster after {fault}. That has not been tried alone."
+
+
+def _race_in(violation: Mapping[str, Any]) -> Race | None:
+    run = Path(violation["run"])
+    if not is_run(run):  # it was pruned before the sweep resumed
+        return None
+    return race_of(RunDirectory(run).read("verdict.json").get("context"))

@@ -1,0 +1,114 @@
+"""What a sweep needs to know of a kind of step: messages, or calls on a disk."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, ClassVar
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..faults.plan import Plan
+    from ..store.directory import RunDirectory
+    from .grid import Experiment
+    from .inventory import Entry
+
+
+@dataclass(frozen=True, kw_only=True)
+class Observed:
+    """What a run recorded of one experiment."""
+
+    is_reached: bool
+    """Whether its faults struck its step. Only then can it pass."""
+    has_struck: bool = False
+    """Whether they struck anything. That is enough to be the cause of a violation."""
+    struck_reply: str | None = None
+    is_tentative: bool = False
+    """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
+    worker: str | None = None
+    """The node that was struck, if it is one of several that fetch their work. No trial can choose it."""
+    is_turned_away: bool = False
+    """Whether its rival stopped short of what it usually sends, and so may not have raced."""
+    rival_failed: bool = False
+    began: float = 0.0
+    """Seconds into the run."""
+    unjudged: str = ""
+    passed: bool = False
+    """Whether the run was checked right after it, and was valid."""
+    broken: frozenset[str] = frozenset()
+    """The kinds of violation that such a check found."""
+    is_suspect: bool = False
+    is_certain: bool = True
+    follow_ups: list[Experiment] = field(default_factory=list)
+    """Second faults, at the steps by which the system recovered from this one."""
+
+
+class Steps(ABC):
+    """Learns steps, and turns experiments into plans and runs into observations."""
+
+    per_run: ClassVar[int]
+    """How many experiments share a cluster at most."""
+    own_gate: ClassVar[str]
+    """The sanity check that fails when one experiment of a run misses its step. The others still count."""
+    tiers: ClassVar[tuple[str, ...]]
+    """What each tier tries, from tier 1."""
+
+    def __init__(self, faults: Mapping[str, str]) -> None:
+        self.faults = faults
+        """The columns of the grid, each with its meaning."""
+        self.doubts: list[str] = []
+        """Sentences on what could not be swept. With any, the sweep does not pass."""
+        self.remarks: list[str] = []
+        self.learned_from: list[str] = []
+        """The stored runs from which the steps were learned."""
+
+    def load(self) -> tuple[Plan, float] | None:
+        """Return the plan and the rate of the workload's plain load, unless the baseline runs have that."""
+        return None
+
+    @abstractmethod
+    def next_baseline(self) -> Plan | None:
+        """Return the plan of the next run from which steps are learned, or None when all are known."""
+
+    @abstractmethod
+    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+        """Take the run of that plan, and return the experiments it leads to."""
+
+    @abstractmethod
+    def plan(self, experiments: Sequence[Experiment]) -> Plan:
+        """Return the plan of a run that carries these out in order."""
+
+    @abstractmethod
+    def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
+        """Return what that run recorded of each experiment that it began."""
+
+    @abstractmethod
+    def extent(self, experiments: Sequence[Experiment]) -> str:
+        """Return a sentence on what these experiments have struck, and within which bounds."""
+
+    def arrange(self, experiments: Sequence[Experiment]) -> None:  # noqa: B027  for subclasses
+        """Move experiments to other tiers, if the results so far call for that."""
+
+    def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:  # noqa: ARG002  for subclasses
+        return True
+
+    def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
+        """Return as many of these as one run is to carry out."""
+        return list(experiments[: self.per_run])
+
+    def messages(self, experiments: Sequence[Experiment]) -> list[Entry]:  # noqa: ARG002  for subclasses
+        """Return each kind of message that was seen, and whether these experiments have struck it."""
+        return []
+
+    def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
+        """Return sentences on why these results are no pass, even if each of them is one."""
+        return []
+
+    def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
+        """Return sentences on how to read these results."""
+        return []
+
+
+def counted(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

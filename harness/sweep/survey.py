@@ -1,0 +1,239 @@
+"""Reads a survey (`baseline.py`): in which states each operation is swept, and which operations race with it.
+
+The *behaviour* of a call is the shape of its result, and its requests with the kinds of their replies. An
+operation is swept in the first state in which it shows each behaviour. It is also swept *at a limit*: at the
+last call that succeeds as earlier ones did, before a result changes, such as the last of three seats.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from ..faults.trials import FIRST_TWO_NODES, FOLLOWS_OPERATION, NAMES_OTHER_KEY
+from .trials.labels.base import ANYTHING
+from .aims import aims_at
+from .baseline import Purpose, on_fresh_keys, reply_of
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterator, Mapping, Sequence
+
+    from ..faults.trials import MessagePoint
+    from .baseline import BaselineCall
+    from .calls import Calls
+    from .declared import Declared
+    from .grid import Script
+
+
+class Way(NamedTuple):
+    """An operation with the calls that run before it. `limit` is the surveyed call, if it is at a limit."""
+
+    script: Script
+    limit: BaselineCall | None = None
+
+
+class Survey:
+    """What the calls of a survey showed. Without any, each operation is swept on a fresh key only."""
+
+    def __init__(
+        self,
+        calls: Calls,
+        declared: Mapping[str, Declared],
+        made: Sequence[BaselineCall] = (),
+        *,
+        is_thorough: bool = False,
+    ) -> None:
+        self._calls, self._declared, self._is_thorough = calls, declared, is_thorough
+        self._made = made
+        self._on_fresh_keys: dict[str, list[BaselineCall]] = defaultdict(list)
+        for call in made:
+            if call.purpose not in (Purpose.FIRST, Purpose.OWN_KEY):
+                self._on_fresh_keys[call.name].append(call)
+
+    @property
+    def has_background(self) -> bool:
+        """Whether a call may have caused a request that it did not wait for. Jobs always do."""
+        return not self._made or any(
+            aims_at(message, call.rest.like(message, is_awaited=False)) or NAMES_OTHER_KEY in message.marks
+            for call in self._made
+            for message in call.messages
+            if not call.may_await(message)
+        )
+
+    # States
+
+    def ways(self) -> list[Way]:
+        """Return the states to sweep, for each operation the one on a fresh key first."""
+        if not self._made:
+            return [Way(script) for script in on_fresh_keys(self._calls, self._declared)]
+        ways: dict[Script, Way] = {}
+        for name in self._calls.names:
+            own = self._on_fresh_keys[name]
+            by_behaviour: dict[Hashable, BaselineCall] = {}
+            for call in sorted(own, key=lambda call: len(call.way.before) * (call is not own[0])):
+                by_behaviour.setdefault(self._behaviour(call), call)
+            # A loop may grow with each call. Its longest run has the rounds of all the others.
+            longest = max([*by_behaviour.values(), *own], key=_own_writes)
+            ways |= {self._state(call): Way(call.way) for call in (*by_behaviour.values(), longest)}
+        return list((ways | {self._state(call): Way(call.way, call) for call in self._at_limits()}).values())
+
+    def _state(self, call: BaselineCall) -> Script:
+        """Which of the workload's calls were made matters only if they have values."""
+        has_values = any(map(self._calls.takes_value, (*call.way.before, call.name)))
+        return call.way if has_values else replace(call.way, samples=())
+
+    def _behaviour(self, call: BaselineCall) -> Hashable:
+        messages = filter(call.may_cause, call.messages) if self._is_thorough else call.awaited
+        return (
+            call.name,
+            call.result,
+            frozenset(
+                (message.kind, reply_of(message), message.may_write)
+                for message in messages
+                if message.names_key
+                or not call.rest.like(message, is_awaited=call.may_await(message))
+                or (message.may_write and call.may_await(message) and FOLLOWS_OPERATION in message.marks)
+            ),
+        )
+
+    def _at_limits(self) -> Iterator[BaselineCall]:
+        """Yield the last call that wrote before an operation, having written twice, got a new result."""
+        seen = set()
+        for call in self._made:
+            own = [earlier for earlier in call.earlier if earlier.name == call.name]
+            if call.effect in (earlier.effect for earlier in own) or sum(bool(one.writes) for one in own) < 2:
+                continue
+            last = next(earlier for earlier in reversed(call.earlier) if earlier.writes)
+            change = last.name, last.result, call.name, call.result
+            if change not in seen and not self._needs_only_one_call(call):
+                seen.add(change)
+                yield last
+
+    def _needs_only_one_call(self, call: BaselineCall) -> bool:
+        """Return whether one of the earlier calls is known to cause a call's effect, as with a cache hit."""
+        on_fresh_key, *others = self._on_fresh_keys[call.name]
+        names = {earlier.name for earlier in call.earlier}
+        pairs = (one for one in others if one.purpose is Purpose.PAIR and one.script.before[-1] in names)
+        return call.effect != on_fresh_key.effect and any(pair.effect == call.effect for pair in pairs)
+
+    # Whether the operations did their work
+
+    def needs_own_keys(self) -> tuple[str, MessagePoint] | None:
+        """Return an operation and a write that it sends only on the workload's own keys, if there is one."""
+        on_fresh_keys = {
+            message.kind
+            for call in self._made
+            for message in (*call.record.messages, *call.record.others)
+            if call.purpose is not Purpose.OWN_KEY and message.may_write
+        }
+        only_there = (
+            (call.name, message.kind)
+            for call in self._made
+            for message in call.writes
+            if call.purpose is Purpose.OWN_KEY and message.kind not in on_fresh_keys
+            # Until slow timers have been heard, a write that changes no result may be a timer's.
+            if not call.rest.has(message)
+            and (self._is_thorough or call.result != self._on_fresh_keys[call.name][0].result)
+        )
+        return next(only_there, None)
+
+    def refusal_of(self, name: str) -> str:
+        """Say why an operation seems to have been refused every time, or return ""."""
+        calls = self._on_fresh_keys[name]
+        results, has_written = {call.record.result for call in calls}, any(call.writes for call in calls)
+        if not calls or not self._calls.has_results or name in self._calls.known_reads:
+            return ""
+        if name in self._declared and has_written:  # such as a failed login that is counted
+            return ""
+        if all(re.fullmatch(r"4\d\d", call.status) for call in calls):
+            return f"always got the status {calls[0].status}"
+        if results == {"false"}:
+            return "always returned false"
+        # A check that the user has vouched for, or that says true, has a right to change nothing.
+        is_check = name in self._declared or results == {"true"}
+        return "always had the same result, and never wrote" * (
+            len(results) == 1 and not is_check and not has_written
+        )
+
+    # Rivals, and what runs afterwards
+
+    def rivals_of(self, name: str) -> tuple[str, ...]:
+        """Return the operations that race with one."""
+        if name in self._declared:
+            return self._declared[name].rivals
+        return tuple(other for other in self._calls.on_same_key(name) if self._calls.may_overlap(name, other))
+
+    def rivals_on_other_keys(self, name: str) -> tuple[str, ...]:
+        """Return those that also get a key of their own. Keys may share data, such as a counter."""
+        if not self._calls.has_several_keys(name):
+            return ()
+        writing = (
+            rival for rival in self.rivals_of(name) if name in self._declared or not self._only_reads(rival)
+        )
+        return tuple(
+            rival
+            for rival in writing
+            if self._calls.has_several_keys(rival) and self.are_related(name, rival)
+        )
+
+    def with_aftermath(self, way: Script) -> Script:
+        """Return a script with the calls that show what its operation has left behind."""
+        name = way.operation
+        if name in self._declared:
+            # Final operations follow anyway, and only there has the system had time to catch up.
+            finals = {call.f for call in self._calls.finals}.difference(self._calls.names)
+            return replace(
+                way, then=tuple(other for other in self._declared[name].then if other not in finals)
+            )
+        others = self._calls.on_same_key(name)
+        reads = tuple(filter(self._only_reads, others))
+        then = tuple(other for other in others if other not in reads)
+        # A pool may hand out a broken connection once more, and a call with a value is not repeated.
+        return replace(way, reads=reads, then=(*then, *filter(self._calls.takes_value, then[:1])))
+
+    def are_related(self, name: str, other: str) -> bool:
+        """Guess whether two operations see each other: they were seen to, or use the same data."""
+        if (
+            name == other
+            or name in self._declared
+            or self._changes(name, other)
+            or self._changes(other, name)
+        ):
+            return True
+        own, others = self._touches(name), self._touches(other)
+        return not own or not others or ANYTHING in own | others or not own.isdisjoint(others)
+
+    def _touches(self, name: str) -> set[str]:
+        """Return the tables and keys that an operation uses. A service that asks others counts for none."""
+        messages = [
+            message
+            for call in self._on_fresh_keys[name]
+            for message in filter(call.may_cause, call.messages)
+            if message.names_key or call.may_await(message) or not call.rest.has(message)
+            if message.asked not in call.rest.services
+        ]
+        return {data for message in messages for data in message.touches}
+
+    def _changes(self, earlier: str, name: str) -> bool:
+        """Return whether an operation has another result after an earlier one than on a fresh key."""
+        calls = self._on_fresh_keys[name]
+        pairs = (call for call in calls if call.purpose is Purpose.PAIR and call.script.before[-1] == earlier)
+        return any(call.record.result != calls[0].record.result for call in pairs)
+
+    def _only_reads(self, name: str) -> bool:
+        """Return whether an operation's result depends on others, and theirs not on it."""
+        if name in self._calls.known_reads:
+            return True
+        calls = [call for call in self._on_fresh_keys[name] if call.script.nodes == FIRST_TWO_NODES]
+        if self._calls.takes_value(name) or any(call.record.outcome != "ok" for call in calls):
+            return False
+        others = self._calls.on_same_key(name)
+        is_seen = any(self._changes(name, other) for other in others if not self._calls.takes_value(other))
+        return not is_seen and any(self._changes(earlier, name) for earlier in others)
+
+
+def _own_writes(call: BaselineCall) -> int:
+    return sum(message.names_key or not call.rest.has(message) for message in call.writes)

@@ -1,0 +1,101 @@
+"""The check after each trial, which tells the trial that broke a property from those before it.
+
+It only decides whether the run goes on to its next trial. The verdict is that of the ordinary judge.
+To *rehearse* is to run the workload's final operations for such a check, and keep them out of the history.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories import build_history
+from splitbrain.systems.contract import SECOND
+
+from ...judging.checks import RecordedRun, check_run
+from ...judging.gather import history_of_workload
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from .log import TrialRecord
+    from ...workloads.base import Workload
+    from ...runner.loop import Phases
+    from ...runner.prepare import Prepared
+    from .script import KeptHistory
+
+    Lines = Sequence[Mapping[str, Any]]
+
+CHECK_SECONDS = 5.0
+"""Every message of the cluster waits meanwhile. A check that takes longer is left to the end of the run."""
+REHEARSAL_NS = 60 * SECOND
+
+
+class TrialChecks:
+    """Checks the history so far. The nodes' notes are still on their hosts, so their properties must wait."""
+
+    def __init__(self, prepared: Prepared, workload: Workload, phases: Phases, history: KeptHistory) -> None:
+        resolved, self._spec = prepared.resolved, prepared.spec
+        self._workload, self._phases, self._history = workload, phases, history
+        of_operations = [promise for promise in resolved.promises if not promise.reads]
+        self._resolved = replace(resolved, promises=of_operations)
+        self._checks_all = len(of_operations) == len(resolved.promises)
+        self._broken_keys: list[Any] = []
+        self.has_rehearsed = False
+
+    def check(self, record: TrialRecord, own_key: Any) -> bool:
+        """Note in a trial's record what holds after it, and return whether the next trial could be judged.
+
+        It could unless a violation would be seen again. `own_key` is a key that no other trial uses, or None.
+        """
+        rehearsal, is_complete = self._rehearse()
+        results = self._results(rehearsal)
+        record.broken = _kinds(results)
+        record.passed = self._checks_all and is_complete and all(result.valid is True for result in results)
+        if not record.broken:
+            return True
+        if own_key is None or _kinds(self._results(())) != record.broken:
+            return False  # an audit found it, and would go on finding it
+        self._broken_keys.append(own_key)
+        return not _kinds(self._results(rehearsal))
+
+    def _rehearse(self) -> tuple[Lines, bool]:
+        """Run the workload's final operations. Return their lines, and whether none is missing."""
+        workload, phases, spec = self._workload, self._phases, self._spec
+        # An audit can be repeated. A drain, or the final operations of a model, change what they look at.
+        if workload.awaited_notes:
+            return (), False
+        final = workload.final_generator(workload.settle(spec.workload_options), Random(spec.seed))
+        if final is None or workload.model:
+            return (), final is None
+        self.has_rehearsed = True
+        deadline = phases.backend.now() + REHEARSAL_NS
+        phases.interpreter.longer_timeouts = dict.fromkeys(workload.slow_functions, REHEARSAL_NS)
+        with self._history.aside() as lines:
+            has_ended = phases.final(final, lambda: deadline)
+            phases.act(phases.interpreter.abandon(phases.backend.now()))
+        return lines, has_ended and any(line["type"] == "ok" for line in lines[-1:])
+
+    def _results(self, rehearsal: Lines) -> list[CheckResult]:
+        kept = (
+            line for line in (*self._history.lines, *rehearsal) if line.get("key") not in self._broken_keys
+        )
+        members = self._resolved.members(self._spec)
+        history = build_history({**line, "index": index} for index, line in enumerate(kept))
+        recorded = RecordedRun(
+            history=history_of_workload(history, self._resolved.workload),
+            members=members,
+            notes={member.name: [] for member in members},
+            records=(),
+            exits=self._phases.exits,
+            ended=self._phases.backend.now(),
+            reach=(),
+        )
+        return check_run(self._resolved, recorded, timeout=CHECK_SECONDS)
+
+
+def _kinds(results: Sequence[CheckResult]) -> list[str]:
+    return sorted({violation.kind for result in results for violation in result.violations})

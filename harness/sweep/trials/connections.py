@@ -1,0 +1,92 @@
+"""Reads the tapped connections of a cluster, and counts all that is said on them."""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from .log import UnreadLink
+from .labels.connection import ConnectionReader
+
+if TYPE_CHECKING:
+    from ...faults.trials import MessageFault
+    from .log import Link, Message
+    from .labels.base import Reply, Request
+
+UNFINISHED = "a request that never ended"
+
+
+@dataclass
+class OpenRequest:
+    """A request that has no reply yet. `owner` is the trial that it names."""
+
+    message: Message
+    owner: int | None
+    recorded_in: list[Message] | None = None
+    fault: MessageFault | None = None
+    """The fault that waits for its reply."""
+    has_whole_reply: bool = False
+    is_counted: bool = False
+    """Whether its reply was an occurrence of the armed point. A reply may be reported several times."""
+
+
+@dataclass(eq=False)
+class Connection:
+    """A connection of the node `client` to the node `server`. It adds what it reads to `link`."""
+
+    client: str
+    server: str
+    link: Link
+    latest: OpenRequest | None = None
+    """A COMMIT names no key, and belongs to whoever the request before it does."""
+    last_sent: int | None = None
+    """When the client last sent anything."""
+    open: deque[OpenRequest | None] = field(default_factory=deque)
+    """None stands for a request that only sets the connection up."""
+    _answered_last: OpenRequest | None = None
+    _reader: ConnectionReader = field(default_factory=ConnectionReader)
+
+    @property
+    def unread(self) -> UnreadLink | None:
+        """Its link, if the client has said something that can't be read."""
+        if not self._reader.unreadable or self.last_sent is None:
+            return None
+        return UnreadLink(self.link.asker, self.link.asked, self._reader.unreadable)
+
+    def request(self, data: bytes, now: int) -> Request | None:
+        """Take the client's data. Return the request that it completes, which the caller adds to `open`."""
+        self.last_sent = now
+        request = self._reader.request(data)
+        if request is None:
+            self._count_if_unread(len(data))
+            return None
+        self.link.requests += 1
+        if request.sets_up:
+            self.link.set_ups += 1
+            self.open.append(None)
+            return None
+        return request
+
+    def replies(self, data: bytes) -> list[tuple[OpenRequest, Reply]]:
+        """Take the server's data. Return each request that it answers, also in part, with the reply."""
+        pushed_before = self._reader.pushed
+        answered = [(self.open.popleft(), reply) for reply in self._reader.replies(data)]
+        earlier, late_reply = self._answered_last, self._reader.late_reply
+        if answered:
+            self._answered_last = answered[-1][0]
+        if late_reply is not None:
+            answered.insert(0, (earlier, late_reply))
+        self.link.pushed += self._reader.pushed - pushed_before
+        self._count_if_unread(len(data))
+        return [(request, reply) for request, reply in answered if request is not None]
+
+    def give_up_waiting(self) -> None:
+        """Count an unfinished request, and all later bytes, as unreadable."""
+        if (waiting := self._reader.unfinished_bytes) and not self._reader.unreadable:
+            self._reader.unreadable = UNFINISHED
+            self._count_if_unread(waiting)
+
+    def _count_if_unread(self, size: int) -> None:
+        if protocol := self._reader.unreadable:
+            self.link.unread[protocol] = self.link.unread.get(protocol, 0) + size

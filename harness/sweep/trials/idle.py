@@ -1,0 +1,35 @@
+"""What a cluster says when nobody asks it anything: polls, heartbeats and health checks."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from ...backends.base import CLIENTS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...faults.trials import MessagePoint
+    from .log import Message
+
+
+class Polling:
+    """The requests of a cluster at rest, and the shapes of their replies."""
+
+    def __init__(self, idle: Iterable[Message]) -> None:
+        self._shapes: dict[MessagePoint, set[str]] = defaultdict(set)
+        for message in idle:
+            self._shapes[message.kind].add(message.shape)
+
+    def is_usual(self, message: Message) -> bool:
+        """Return whether a message names no key, and came at rest with such a reply or has none yet."""
+        if message.names_key or message.kind not in self._shapes:
+            return False
+        return message.answered is None or message.shape in self._shapes[message.kind]
+
+
+def unasked_roles(messages: Iterable[Message]) -> set[str]:
+    """Return the roles that ask and are never asked: workers, which fetch their work."""
+    links = {(message.asker, message.asked) for message in messages}
+    return {asker for asker, _ in links} - {asked for _, asked in links} - {CLIENTS}

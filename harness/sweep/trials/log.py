@@ -1,0 +1,152 @@
+"""`trials.json`: what happened in each trial of a run. It has labels, and none of the messages' values.
+
+Times are nanoseconds since the run began.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from msgspec import Struct
+
+from ...faults.trials import NAMES_OTHER_KEY, REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
+from ...support.typed_json import from_json, to_json
+
+if TYPE_CHECKING:
+    from ...store.directory import RunDirectory
+
+TRIALS = "trials.json"
+
+Side: TypeAlias = Literal["operation", "rival", "either", "later"]
+"""Whose message it is. It is "either" if both sides ran at once, and could not be told apart."""
+
+
+class Message(Struct, kw_only=True, omit_defaults=True):
+    """A request of `node`, which has the role `asker`, and its reply."""
+
+    asker: str
+    asked: str
+    label: str
+    node: str
+    sent: int
+    answered: int | None = None
+    reply: str = ""
+    shape: str = ""
+    """A short digest of the reply without its values (`sweep/trials/labels/shapes.py`)."""
+    marks: list[Mark] = []
+    touches: list[str] = []
+    lease: float = 0.0
+    may_write: bool = False
+    """False if it only reads, or its reply shows that it changed nothing."""
+    side: Side = "operation"
+    faults_before: int = 0
+    fault: FaultName | None = None
+    released: int | None = None
+    """When it went on, if it was held."""
+
+    @property
+    def names_key(self) -> bool:
+        return REQUEST_NAMES_KEY in self.marks or REPLY_NAMES_KEY in self.marks
+
+    @property
+    def selectors(self) -> list[Mark | None]:
+        """Each `only` of a point that counts it. A point without one counts no message of another trial."""
+        if NAMES_OTHER_KEY in self.marks:
+            return list(self.marks)
+        return [None, *self.marks]
+
+    @property
+    def kind(self) -> MessagePoint:
+        """Its roles and its label."""
+        return MessagePoint(self.asker, self.asked, self.label)
+
+    def counts_for(self, point: MessagePoint) -> bool:
+        """Return whether it has the mark and the shape that a point with its roles and label asks for."""
+        if point.unlike is not None and (self.answered is None or self.shape in point.unlike):
+            return False
+        return point.only in self.selectors
+
+
+class UnreadLink(Struct, frozen=True):
+    """Roles that spoke something for which there are no labels, such as "TLS"."""
+
+    asker: str
+    asked: str
+    protocol: str
+
+
+class Link(Struct, kw_only=True, omit_defaults=True):
+    """All that one role said to another in a run, counted before anything is told apart."""
+
+    asker: str
+    asked: str
+    requests: int = 0
+    set_ups: int = 0
+    """How many of the requests only set a connection up. They are not recorded."""
+    unrecorded: int = 0
+    """How many were left out, because the same had come hundreds of times just before."""
+    pushed: int = 0
+    """Messages of the server that answer no request."""
+    unread: dict[str, int] = {}
+    """The bytes that no reader took, by what they seem to be."""
+
+
+class TrialRecord(Struct, kw_only=True, omit_defaults=True):
+    """One trial, from the start of its operation."""
+
+    began: int
+    completed: int = 0
+    """When its operation ended."""
+    ended: int = 0
+    outcome: str = ""
+    """How its operation ended: "ok", "fail" or "info"."""
+    result: str = ""
+    """What that returned, or its error, as JSON without the key."""
+    struck: int = 0
+    """How many of its faults were reached."""
+    messages: list[Message] = []
+    others: list[Message] = []
+    """The messages of that time that name the key of another trial."""
+    unread: list[UnreadLink] = []
+    unjudged: str = ""
+    """Why it proves nothing, although its faults struck."""
+    was_bypassed: bool = False
+    """Whether the operation sent the same request and ended, while the struck one was still stopped."""
+    rival_waited: bool = False
+    """Whether the held message went on before the rival had ended, since that seemed to wait for it."""
+    rival_outcome: str = ""
+    """How the rival of a held message ended."""
+    is_unfinished: bool = False
+    """Whether its job had not ended. The run then goes on to its drain."""
+    passed: bool = False
+    """Whether every property of the run was checked right after it, and held."""
+    broken: list[str] = []
+    """The kinds of violation that this check found. The run's verdict has the last word."""
+
+
+class TrialLog(Struct, kw_only=True):
+    """The trials that were begun, in the plan's order. `idle` has the messages of the cluster at rest."""
+
+    version: Literal[1] = 1
+    trials: list[TrialRecord] = []
+    idle: list[Message] = []
+    between: list[Message] = []
+    """The messages outside of trials: at the start, at rest, of the calls `before`, and at the end."""
+    links: list[Link] = []
+    rehearsed: bool = False
+    """Whether the workload's final operations also ran between trials. Those are not in the history."""
+
+
+def write_trials(directory: RunDirectory, log: TrialLog) -> None:
+    directory.write(TRIALS, to_json(log))
+
+
+def read_trials(directory: RunDirectory) -> TrialLog:
+    """Return the log of a run, which is empty if the run ended without one.
+
+    Raises:
+        UsageError: the file is damaged.
+    """
+    if not (directory.path / TRIALS).exists():
+        return TrialLog()
+    return from_json(TrialLog, directory.read(TRIALS), str(directory.path / TRIALS))

@@ -1,0 +1,89 @@
+"""What connects trials to the interpreter: a generator that is told each operation, and their recorder."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND
+
+from ...generators import Answer, Completion, Context, Event, Generator, Invocation, Pending
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ...faults.trials import Call
+    from ...runner.interpreter import Recorder
+
+
+@dataclass
+class Ordered:
+    """An operation that was ordered, with its completion once it has ended."""
+
+    call: Call
+    done: Completion | None = None
+
+    @property
+    def outcome(self) -> str:
+        """How it ended: "ok", "fail" or "info". It is "" while it is open."""
+        if self.done is None:
+            return ""
+        return self.done.type
+
+
+class Script(Generator):
+    """Yields the operations that are ordered. Unlike other generators, it changes in place.
+
+    `listener` is told of each operation as if it had yielded it, so that a workload can track its state.
+    """
+
+    def __init__(self, listener: Generator) -> None:
+        self._listener = listener
+        self._waiting: dict[int, Ordered] = {}
+        self._open: dict[int, Ordered] = {}
+
+    def order(self, call: Call, thread: int) -> Ordered:
+        """Have a thread begin an operation as soon as it is free."""
+        self._waiting[thread] = Ordered(call)
+        return self._waiting[thread]
+
+    def op(self, context: Context) -> Answer:
+        for thread in context.free_threads():
+            if thread in self._waiting:
+                self._open[thread] = self._waiting.pop(thread)
+                call = self._open[thread].call
+                return Invocation(call.f, call.key, call.value, context.processes[thread], context.time), self
+        return Pending(context.time + SECOND), self
+
+    def update(self, context: Context, event: Event) -> Generator:
+        self._listener = self._listener.update(context, event)
+        if isinstance(event, Completion):
+            self._open.pop(context.thread_of(event.process)).done = event
+        return self
+
+
+class KeptHistory:
+    """Passes the lines of the history on, and keeps them for the checks between trials."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.lines: list[Mapping[str, Any]] = []
+        self._recorder = recorder
+        self._aside: list[Mapping[str, Any]] | None = None
+
+    def append(self, line: Mapping[str, Any], /) -> int:
+        if self._aside is not None:
+            self._aside.append(line)
+        else:
+            self._recorder.append(line)
+            self.lines.append(line)
+        return len(self.lines) - 1
+
+    @contextmanager
+    def aside(self) -> Iterator[list[Mapping[str, Any]]]:
+        """Keep the lines of the block out of the history, and yield the list that gets them instead."""
+        self._aside = []
+        try:
+            yield self._aside
+        finally:
+            self._aside = None

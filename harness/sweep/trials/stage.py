@@ -1,0 +1,194 @@
+"""What trials can do to a running cluster: call an operation, wait, and strike at a stopped message.
+
+Each method runs the main loop until it is done, so that a trial reads from top to bottom. Every wait has a
+bound, and returns at once when the run is cut short.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.base import CLIENTS
+from ...faults.actions import restart_allowance
+from ...faults.nemesis import AddFault
+from ...faults.occurrence import FaultRecord
+from ...faults.plan import PlannedFault
+from ...faults.trials import HOLDS, KILL, Call
+from ...idle.waits import IdleTime
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ...backends.process_cluster import ProcessCluster
+    from ...runner.loop import Phases
+    from .script import Ordered, Script
+    from .traffic import Stopped, Traffic
+
+TURN_NS = SECOND // 100
+"""Tapped messages don't end a poll, so this is how late a fault may strike."""
+DOWN_SECONDS = 0.05
+KILL_SECONDS = 10.0
+FIRST_WORD_SECONDS = 15.0
+"""A worker has no port. It counts as started when it asks something, or else after this long."""
+
+
+class Stage:
+    """A tapped cluster with its clients. `faults` records each strike; the nemesis records kills."""
+
+    def __init__(self, phases: Phases, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
+        self.faults: list[FaultRecord] = []
+        self.now = cluster.now
+        self._phases, self._cluster, self._traffic, self._script = phases, cluster, traffic, script
+        self._idle = IdleTime(phases, cluster)
+        self._kills = 0
+        self._killed: dict[str, int] = {}
+        """The nodes that have not been seen back, and when each was killed."""
+        phases.longest_sleep = TURN_NS
+
+    @property
+    def is_cut_short(self) -> bool:
+        return bool(self._phases.cut_short)
+
+    @property
+    def operation_seconds(self) -> float:
+        """How long an operation can take, with a margin. By then the interpreter has given it up."""
+        return 2 * self._phases.interpreter.timeout / SECOND
+
+    def begin(self, call: Call, thread: int) -> Ordered:
+        """Begin an operation."""
+        self._phases.interpreter.go_on(self._script)
+        return self._script.order(call, thread)
+
+    def finish(self, ordered: Ordered) -> str:
+        """Wait for an operation, and return its outcome."""
+        self.wait(lambda: ordered.done is not None, self.operation_seconds)
+        return ordered.outcome
+
+    def call(self, call: Call, thread: int) -> str:
+        """Carry an operation out, and return its outcome."""
+        return self.finish(self.begin(call, thread))
+
+    def wait(self, is_over: Callable[[], object], seconds: float) -> bool:
+        """Wait for a condition, and return whether it came. Messages that are to be lost meanwhile are."""
+        deadline = self.now() + round(seconds * SECOND)
+        while True:
+            self._run_until(lambda: self._doomed() is not None or is_over(), deadline)
+            doomed = self._doomed()
+            if doomed is None:
+                return bool(is_over())
+            self._lose(doomed)
+
+    def watch(self, is_over: Callable[[], object], seconds: float) -> bool:
+        """Like `wait`, but a message that is to be lost stays stopped until the next `wait`."""
+        self._run_until(is_over, self.now() + round(seconds * SECOND))
+        return bool(is_over())
+
+    def pause(self, seconds: float) -> None:
+        self.wait(lambda: False, seconds)
+
+    def stall(self, seconds: float, is_over: Callable[[], bool] = lambda: False) -> None:
+        """Let this much of the nodes' time pass. With `--skip-idle`, it is skipped while they sleep."""
+        until = self.now() + round(seconds * SECOND)
+
+        def skip_a_little() -> bool:
+            self._idle.stall(until)
+            return is_over()
+
+        self.wait(skip_a_little, seconds)
+        self._idle.stop()
+
+    def release(self, held: Stopped) -> None:
+        """Let a held message go on."""
+        self._traffic.release(held)
+        self._record(held)
+
+    def await_workers(self) -> None:
+        """Wait until each program without a port has asked something. Many containers never do."""
+        workers = [
+            node
+            for node, launch in self._cluster.launches.items()
+            if not launch.get("port") and "container" not in launch
+        ]
+        self.wait(lambda: all(map(self._traffic.has_spoken, workers)), FIRST_WORD_SECONDS)
+
+    def await_restarts(self, pollers: set[str]) -> bool:
+        """Wait until all nodes are back, and return whether they are. No operation may be open.
+
+        The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
+        """
+        phases, launches = self._phases, self._cluster.launches
+        restarting = [node for node, launch in launches.items() if launch.get("restart") == "always"]
+        if not self.wait(
+            lambda: all(self._cluster.listening[node] for node in restarting), FIRST_WORD_SECONDS
+        ):
+            return False
+        if not self._killed:
+            return True
+
+        def all_poll_again() -> bool:
+            killed = [node for node in self._killed if launches[node]["role"] in pollers]
+            return all(self._traffic.has_spoken(node, since=self._killed[node]) for node in killed)
+
+        def are_all_up() -> bool:
+            self._idle.during_fault()
+            return phases.nemesis.status.is_done
+
+        self.wait(all_poll_again, FIRST_WORD_SECONDS)
+        self.wait(are_all_up, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
+        self._idle.stop()
+        if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
+            phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
+        self._killed.clear()
+        return phases.nemesis.status.is_done and all(
+            record.has_ended for record in phases.nemesis.status.records
+        )
+
+    def _run_until(self, is_over: Callable[[], object], deadline: int) -> None:
+        self._phases.phase("trials", lambda now: bool(is_over()) or now >= deadline, by=(deadline,))
+
+    def _doomed(self) -> Stopped | None:
+        stopped = self._traffic.stopped
+        if stopped is None or stopped.fault.fault in HOLDS:
+            return None
+        return stopped
+
+    def _lose(self, stopped: Stopped) -> None:
+        if stopped.fault.fault == KILL:
+            self._kill(stopped.message.node)
+        else:
+            self._record(stopped)
+        self._traffic.drop(stopped)
+
+    def _kill(self, node: str) -> None:
+        """Kill a node, and wait until it is dead. The nemesis starts it again."""
+        nemesis = self._phases.nemesis
+        self._kills += 1
+        now = self.now()
+        kill = PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, now / SECOND, target=(node,))
+        nemesis.deliver(AddFault(kill), now)
+        self._run_until(
+            lambda: nemesis.status.records[-1].began is not None, self.now() + round(KILL_SECONDS * SECOND)
+        )
+        self._killed[node] = self.now()
+
+    def _record(self, stopped: Stopped) -> None:
+        fault, message, now = stopped.fault, stopped.message, self.now()
+        began = message.sent
+        if fault.strikes_reply and message.answered is not None:
+            began = message.answered
+        self.faults.append(
+            FaultRecord(
+                id=f"{fault.fault}-{len(self.faults) + 1}",
+                fault=fault.fault,
+                nodes=tuple({message.node} - {CLIENTS}),
+                triggered=True,
+                triggered_by={"node": message.node, "effect": str(fault.at)},
+                began=began,
+                ended=now,
+                cleared=now,
+                took_effect=True,
+                has_ended=True,
+            )
+        )

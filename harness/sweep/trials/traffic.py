@@ -1,0 +1,321 @@
+"""Records the tapped messages of a cluster, and stops the one at which a fault is due.
+
+Each request is labelled (`connections.py`), marked (`marks.py`) and recorded in one place: in the present
+trial, among that trial's `others` if it names another trial's key, or else `between` the trials.
+
+The driver says what is going on, in this order:
+
+    start         the cluster is up
+    prepare       our clients work for a trial from now on
+    begin         its operation starts; messages go to its record, and its faults are armed
+    turn_to       the rival starts or ends, or the calls that look at the result begin
+    disarm        the faults that are left can't strike any more
+    end           messages belong to no trial again
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections import Counter
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from ...backends.base import CLIENTS
+from ...faults.trials import NAMES_OTHER_KEY, MessageFault, MessagePoint, Trial
+from .log import Link, Message, Side, TrialLog, TrialRecord
+from .connections import Connection, OpenRequest
+from .labels.shapes import digest_of_reply
+from .marks import Marker
+from .owners import NOBODY, Owners
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+MAX_REPEATS = 500
+"""Of one request in one trial. A worker that polls without a pause would fill the record."""
+UNFINISHED_NS = SECOND // 5
+"""Bytes that have not become a request after this long, with no fault, are not of the reader's protocol."""
+
+
+class Stopped(NamedTuple):
+    """A message at which a fault is due. It waits for `Traffic.release` or `Traffic.drop`."""
+
+    fault: MessageFault
+    message: Message
+    answer: Callable[..., None]
+
+
+class Traffic:
+    """The messages of one cluster, which go into `log`. `roles` has each node's; `answer` answers a tap."""
+
+    def __init__(
+        self, log: TrialLog, roles: Mapping[str, str], now: Callable[[], int], answer: Callable[..., None]
+    ) -> None:
+        self._log, self._roles, self._now, self._answer = log, {**roles, CLIENTS: CLIENTS}, now, answer
+        self._connections: dict[tuple[str, int], Connection] = {}
+        self._links: dict[tuple[str, str], Link] = {}
+        self._owners, self._marker = Owners(), Marker()
+        self._last_spoke: dict[str, int] = {}
+        self._number: int | None = None
+        """The number of the present trial."""
+        self._calling: int | None = None
+        """The trial for which our clients work."""
+        self._key: Any = None
+        """The present trial's key. One of plain words would otherwise stay in labels."""
+        self._record: TrialRecord | None = None
+        self._repeats: Counter[MessagePoint] = Counter()
+        self._side: Side = "operation"
+        self._sides_of: dict[Connection | str, set[Side]] = {}
+        """Which sides have used each node and connection."""
+        self._armed: list[MessageFault] = []
+        """The faults of the present trial that have not struck, the next one first."""
+        self._occurrences = 0
+        """How many messages have matched the point of the next fault."""
+        self._stopped: Stopped | None = None
+
+    # What the driver asks
+
+    @property
+    def stopped(self) -> Stopped | None:
+        return self._stopped
+
+    @property
+    def is_armed(self) -> bool:
+        """Whether a fault still waits for its message."""
+        return bool(self._armed)
+
+    def has_spoken(self, node: str, since: int = -1) -> bool:
+        """Return whether a node has asked anything, or has done so after some time."""
+        return self._last_spoke.get(node, -1) > since
+
+    def unanswered(self) -> list[Message]:
+        """Return the requests that wait for a reply, such as a blocking pop."""
+        waiting = (request for connection in self._connections.values() for request in connection.open)
+        return [request.message for request in waiting if request is not None]
+
+    # What the driver says
+
+    def start(self) -> None:
+        """Note that the run's clock has begun. Whatever came while the nodes started gets the time 0."""
+        for message in self._log.between:
+            message.sent, message.answered = 0, message.answered and 0
+        self._last_spoke = dict.fromkeys(self._last_spoke, 0)
+        for connection in self._connections.values():
+            connection.last_sent = connection.last_sent and 0
+
+    def prepare(self, number: int, trial: Trial) -> None:
+        """Let a trial own its keys, and what our clients send."""
+        self._number = self._calling = number
+        self._key = trial.operation.key
+        self._marker.work_for(number)
+        for call in trial.calls:
+            self._owners.give(call.key or call.value, number)
+
+    def begin(self, record: TrialRecord, faults: Sequence[MessageFault]) -> None:
+        """Record the messages in the prepared trial, and wait for those of its faults."""
+        self._record, self._armed, self._occurrences = record, list(faults), 0
+        self._side, self._sides_of = "operation", {}
+        self._repeats.clear()
+        self._marker.work_for(self._number)
+
+    def count_anew(self) -> None:
+        """Count the occurrences of the next fault's point from here, since the operation is called again."""
+        self._occurrences = 0
+
+    def turn_to(self, side: Side) -> None:
+        """Say whose messages come from now on."""
+        self._side = side
+
+    def disarm(self) -> None:
+        self._armed.clear()
+
+    def end(self) -> None:
+        """Record the messages in no trial."""
+        for connection in self._connections.values():
+            if connection.last_sent is not None and self._now() - connection.last_sent > UNFINISHED_NS:
+                self._give_up_waiting(connection)
+        self._record = self._number = self._calling = None
+        self._side, self._armed = "operation", []
+        self._repeats.clear()
+        self._marker.work_for(None)
+
+    def hand_over_to_drain(self) -> None:
+        """Go on recording in the present trial, but strike no more, and let it own no further call."""
+        self._calling, self._armed = None, []
+
+    @contextmanager
+    def for_nobody(self, key: Any) -> Iterator[None]:
+        """Let a key, and what our clients send during the block, belong to no trial."""
+        self._owners.give(key, NOBODY)
+        calling, self._calling = self._calling, NOBODY
+        try:
+            yield
+        finally:
+            self._calling = calling
+
+    def release(self, stopped: Stopped) -> None:
+        """Let the stopped message go on."""
+        self._stopped, stopped.message.released = None, self._now()
+        stopped.answer(passes=True)
+
+    def drop(self, stopped: Stopped) -> None:
+        """Lose the stopped message, and reset its connection."""
+        self._stopped = None
+        stopped.answer(passes=False)
+
+    # What the taps say
+
+    def heard(self, tapped: Mapping[str, Any]) -> None:
+        """Take a report of a tap (`agent/network/tap.py`), and answer it unless a fault is due."""
+        name = tapped["node"], tapped["connection"]
+        if "data" not in tapped:
+            if name in self._connections:
+                self._give_up_waiting(self._connections.pop(name))
+            return
+        if name not in self._connections:
+            self._connections[name] = self._connect(tapped["peer"], tapped["node"])
+        connection, data = self._connections[name], base64.b64decode(tapped["data"])
+        take = self._take_reply if tapped["is_reply"] else self._take_request
+        due = take(connection, data)
+        self._note_if_unread(connection)
+        answer = partial(self._answer, *name, is_reply=tapped["is_reply"])
+        if due is None:
+            answer(passes=True)
+        else:
+            self._stop(due, answer)
+
+    def _connect(self, client: str, server: str) -> Connection:
+        asker, asked = self._roles[client], self._roles[server]
+        if (asker, asked) not in self._links:
+            self._links[asker, asked] = Link(asker=asker, asked=asked)
+            self._log.links.append(self._links[asker, asked])
+        return Connection(client, server, self._links[asker, asked])
+
+    def _take_request(self, connection: Connection, data: bytes) -> OpenRequest | None:
+        """Take a client's data. Return its request if a fault is due at that now."""
+        request = connection.request(data, self._now())
+        if request is not None or connection.unread:
+            self._last_spoke[connection.client] = self._now()
+        if request is None:
+            return None
+        message = Message(
+            asker=connection.link.asker,
+            asked=connection.link.asked,
+            label=self._without_key(request.label),
+            node=connection.client,
+            sent=self._now(),
+            touches=sorted(map(self._without_key, request.touches)),
+            lease=request.lease,
+            may_write=request.may_write,
+        )
+        beside, previous = None, None
+        if request.continues and connection.latest is not None:
+            beside, previous = connection.latest.owner, connection.latest.message
+        if connection.client == CLIENTS:
+            beside = self._calling
+        opened = connection.latest = OpenRequest(message, self._owners.owner_of(request.values, beside))
+        connection.open.append(opened)
+        self._marker.mark_request(message, request, opened.owner, connection.server, previous)
+        connection.link.unrecorded += 1
+        self._file(opened, connection)
+        opened.fault = self._fault_at(opened, by_reply=False)
+        if opened.fault is not None and not opened.fault.strikes_reply:
+            return opened
+        return None
+
+    def _take_reply(self, connection: Connection, data: bytes) -> OpenRequest | None:
+        """Take a server's data. Return a request that it answers, if a fault is due at that."""
+        due = None
+        for opened, reply in connection.replies(data):
+            message = opened.message
+            if not opened.has_whole_reply:
+                message.answered, message.reply = self._now(), reply.summary
+                message.shape = digest_of_reply(
+                    reply.summary, reply.values if reply.body is None else reply.body
+                )
+                opened.has_whole_reply = reply.is_whole
+            message.may_write &= not reply.changed_nothing
+            named = self._owners.owner_of(reply.values, opened.owner)
+            if opened.owner is None:
+                opened.owner = named
+            if opened.owner == self._number or not message.names_key:  # or else it stays in its own trial
+                self._marker.mark_reply(message, reply, opened.owner)
+                self._file(opened, connection)
+            fault = opened.fault or self._fault_at(opened, by_reply=True)
+            if due is None and self._armed and fault is self._armed[0]:
+                due = opened
+        return due
+
+    def _without_key(self, name: str) -> str:
+        if not isinstance(self._key, str) or not self._key:
+            return name
+        return re.sub(rf"(^\w+ |[:/]){re.escape(self._key)}(?=[:/;]|$)", r"\1?", name)
+
+    def _file(self, opened: OpenRequest, connection: Connection) -> None:
+        """Record a message. One that waits, as a blocking pop does, moves to where it is answered."""
+        message, record, place = opened.message, self._record, self._log.between
+        if record is not None:
+            place = record.others if NAMES_OTHER_KEY in message.marks else record.messages
+            message.faults_before = record.struck - bool(message.fault)
+        if opened.recorded_in is place:
+            return
+        self._repeats[message.kind] += 1
+        if self._repeats[message.kind] > MAX_REPEATS and not message.names_key:
+            return
+        if opened.recorded_in is None:
+            connection.link.unrecorded -= 1
+        else:
+            opened.recorded_in[:] = [other for other in opened.recorded_in if other is not message]
+        opened.recorded_in, message.side = place, self._side_of(connection)
+        place.append(message)
+
+    def _side_of(self, connection: Connection) -> Side:
+        """While both sides run, a node or a connection that only one of them has used is still that one's."""
+        for place in (connection.client, connection):
+            sides = self._sides_of.setdefault(place, set())
+            if self._side != "either":
+                sides.add(self._side)
+            elif len(sides) == 1:
+                return next(iter(sides))
+        return self._side
+
+    def _fault_at(self, opened: OpenRequest, *, by_reply: bool) -> MessageFault | None:
+        """Count a message, and return the next fault if this is its point."""
+        if not self._armed or self._stopped is not None or opened.is_counted or opened.message.fault:
+            return None
+        point, message = self._armed[0].at, opened.message
+        if point.is_known_by_reply != by_reply or not message.counts_for(point):
+            return None
+        has_usual_head = any(shape.startswith(f"{message.reply}:") for shape in point.unlike or ())
+        if has_usual_head and not opened.has_whole_reply:  # only its body will tell
+            return None
+        # In the plans of 0.5.0, labels have no digits.
+        labels = (message.label, re.sub(r"\d+", "?", message.label))
+        if (point.asker, point.asked) != (message.asker, message.asked) or point.label not in labels:
+            return None
+        self._occurrences += 1
+        opened.is_counted = by_reply
+        return self._armed[0] if self._occurrences == point.occurrence else None
+
+    def _stop(self, due: OpenRequest, answer: Callable[..., None]) -> None:
+        assert self._record is not None
+        fault = self._armed.pop(0)
+        self._record.struck += 1
+        self._occurrences, due.fault, due.message.fault = 0, None, fault.fault
+        self._stopped = Stopped(fault, due.message, answer)
+
+    def _give_up_waiting(self, connection: Connection) -> None:
+        record, sent = self._record, connection.last_sent
+        # A fault may cut a request in two.
+        if record is not None and not record.struck and sent is not None and sent >= record.began:
+            connection.give_up_waiting()
+            self._note_if_unread(connection)
+
+    def _note_if_unread(self, connection: Connection) -> None:
+        link = connection.unread
+        if link is not None and self._record is not None and link not in self._record.unread:
+            self._record.unread.append(link)

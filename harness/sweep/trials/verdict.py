@@ -1,0 +1,57 @@
+"""What the trials of a run add to its verdict."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from .log import read_trials
+from ...support.typed_json import to_json
+from ...verdict import Gate
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...faults.plan import Plan
+    from ...store.directory import RunDirectory
+
+TRIALS_RAN = "trials-ran"
+OF_A_LOAD = (
+    "operations-completed",
+    "operations-overlapped",
+    "attempted-during-faults",
+    "served-during-faults",
+    "served-after-faults",
+    "served-while-healthy",
+)
+"""Sanity checks that count on a steady load. Each trial sees to it that the system serves after its fault."""
+
+
+def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory) -> list[Gate]:
+    """Return the sanity checks of a run with trials: each one has to reach its steps, and be judged."""
+    if not plan.trials:
+        return list(gates)
+    records = read_trials(directory).trials
+    missing = []
+    for number, (trial, record) in enumerate(zip(plan.trials, records, strict=False), start=1):
+        if record.struck < len(trial.faults):
+            missing.append(f"trial {number} did not reach `{trial.faults[record.struck].at}`")
+        elif record.unjudged:
+            missing.append(f"in trial {number}, {record.unjudged}")
+        elif not trial.faults and record.outcome == "info":
+            missing.append(f"in trial {number}, {trial.operation.f} had no answer: {record.result}")
+    if len(records) < len(plan.trials):
+        missing.append(f"only {len(records)} of {len(plan.trials)} trials were begun")
+    own = Gate(TRIALS_RAN, held=not missing, observed=missing or f"{len(records)} trials")
+    return [*(gate for gate in gates if gate.gate not in OF_A_LOAD), own]
+
+
+def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
+    """Return the `trial` of a verdict's context, as planned and as recorded, if only one had a fault."""
+    if not plan.trials:
+        return {}
+    trials = zip(plan.trials, read_trials(directory).trials, strict=False)
+    struck = [(trial, record) for trial, record in trials if record.struck]
+    if len(struck) != 1:
+        return {}
+    ((trial, record),) = struck
+    return {"trial": {"planned": to_json(trial), "recorded": to_json(record)}}

@@ -1,0 +1,211 @@
+"""The verdict of a sweep, as `explore --sweep --json` prints it.
+
+It is valid only if every cell is ok, and its reason then says what was struck and within which bounds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from itertools import groupby
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+
+from ..compat.sweeps import old_books
+from ..conclusion.doubts import Doubt
+from ..conclusion.summary import conclude
+from ..conclusion.tally import Tally
+from ..store.run_journals import Run
+from ..support.typed_json import to_json
+from ..verdict import Cause
+from .grid import Experiment, Found, Grid, Result
+from .inventory import DOUBTS, MEANINGS
+from .steps import counted
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ..search.real.search import Progress
+    from ..search.real.space import Space
+    from .sweep import Sweep
+
+
+def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str, Any]:
+    """Return the verdict, with the grid as a list of rows."""
+    experiments, steps, name = sweep.grid.experiments, sweep.steps, space.system.name
+    violations, rows = _violations(sweep.grid), _rows(experiments)
+    counts = Counter(map(_shown_result, experiments))
+    violated = (
+        f"{counts[Result.BROKEN]:,} of {counted(len(experiments), 'trial')} at "
+        f"{counted(len(rows), 'step')} of {name} broke a property."
+    )
+    if not counts[Result.BROKEN]:
+        violated = f"{name} broke a property, but no single step was shown to cause it."
+        if any(not violation["has_faults"] for violation in violations):
+            violated = f"{name} broke a property under the workload's plain load, without any fault."
+    own = [*steps.doubts, *_doubts(sweep, counts, {violation["kind"] for violation in violations})]
+    summary = conclude(
+        _tally(name, experiments, violations, interrupted=progress.interrupted),
+        passed=f"No violation in {counted(len(experiments), 'trial')}: {steps.extent(experiments)}",
+        violated=violated,
+        bugs=space.fixed.bugs,
+        leading=map(Doubt, own),
+        unit="trial",
+    )
+    used, messages = {experiment.fault for experiment in experiments}, _messages(sweep)
+    remarks = [
+        *steps.caveats(experiments),
+        *(doubt for doubt in own if doubt != summary.reason),
+        *steps.remarks,
+    ]
+    return {
+        **summary.to_json(),
+        "system": name,
+        "workload": space.workloads[0],
+        "runs": len(progress.case_runs),
+        "seconds": round(progress.seconds, 1),
+        "violations": violations,
+        "trials": {result.value: counts[result] for result in Result},
+        "tiers": tiers_of(sweep),
+        "faults": {fault: meaning for fault, meaning in steps.faults.items() if fault in used},
+        "grid": rows,
+        "messages": messages,
+        "books": old_books(messages),
+        "learned_from": steps.learned_from,
+        "remarks": list(dict.fromkeys(remarks)),
+    }
+
+
+def tiers_of(sweep: Sweep) -> list[dict[str, Any]]:
+    """Return each tier that has trials, with how many of them have a result."""
+    tiers = []
+    for number, name in enumerate(sweep.steps.tiers, start=1):
+        if own := [experiment for experiment in sweep.grid.experiments if experiment.tier == number]:
+            done = sum(experiment.result is not Result.NOT_TRIED for experiment in own)
+            tiers.append({"tier": number, "name": name, "trials": len(own), "done": done})
+    return tiers
+
+
+def _tally(
+    system: str, experiments: Sequence[Experiment], violations: Sequence[object], *, interrupted: bool
+) -> Tally:
+    """Count each trial that was judged or given up as one run."""
+    results = [
+        Run(system=system, started="", seed=number, verdict="valid")
+        if experiment.result is Result.OK
+        else Run(
+            system=system,
+            started="",
+            seed=number,
+            verdict="unknown",
+            reason=experiment.why,
+            causes=(Cause.NOT_DECIDED,),
+        )
+        for number, experiment in enumerate(experiments)
+        if experiment.result in (Result.OK, Result.NOT_JUDGED)
+    ]
+    results += [Run(system=system, started="", verdict="invalid") for _ in violations]
+    return Tally.of(results, interrupted=interrupted)
+
+
+def _messages(sweep: Sweep) -> list[dict[str, Any]]:
+    """Return the kinds of message, grouped by what became of them."""
+    entries = sweep.steps.messages(sweep.grid.experiments)
+    return [
+        {
+            "status": status.value,
+            "meaning": MEANINGS[status],
+            "is_doubt": status in DOUBTS,
+            "kinds": [to_json(entry) for entry in own],
+        }
+        for status, own in groupby(entries, key=lambda entry: entry.status)
+    ]
+
+
+def _shown_result(experiment: Experiment) -> Result:
+    """A trial that has missed its step, and was to be repeated when the sweep ended, is shown as a miss."""
+    return (
+        Result.NOT_REACHED
+        if experiment.result is Result.NOT_TRIED and experiment.misses
+        else experiment.result
+    )
+
+
+def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> Iterator[str]:
+    experiments = sweep.grid.experiments
+    if sweep.is_learning:
+        yield "The sweep ended before it had learned the steps; allow more --time."
+    elif not experiments and not sweep.steps.doubts:
+        yield "There is no step at which these faults can strike."
+    if not experiments and sweep.failed_baseline:
+        yield f"The run without faults is {sweep.failed_baseline}."
+    for found in {found.kind: found for found in sweep.grid.in_shared_runs}.values():
+        if found.kind not in reported_kinds:
+            yield f"{found.kind} showed in {found.run}, among several trials, and in none of them alone."
+    lacking = [
+        f"{counts[result]:,} {result}" for result in Result if counts[result] and result.startswith("not")
+    ]
+    if lacking:
+        advice = _advice(sweep, counts)
+        yield f"Of {len(experiments):,} trials, some prove nothing: {listed(lacking)}. {advice}"
+    yield from sweep.steps.doubts_on(experiments)
+    for experiment in {experiment.why: experiment for experiment in experiments if experiment.why}.values():
+        yield f"Not judged, {experiment.fault} at `{experiment.step}`: {experiment.why.removesuffix('.')}."
+
+
+def _advice(sweep: Sweep, counts: Counter[Result]) -> str:
+    tiers = tiers_of(sweep)
+    if all(tier["done"] == tier["trials"] for tier in tiers):
+        behind_a_cache = " If a step comes only on some calls, as behind a cache, let it come on each."
+        return "Add --resume to try them again." + behind_a_cache * bool(counts[Result.NOT_REACHED])
+    complete = [f"{tier['tier']} ({tier['name']})" for tier in tiers if tier["done"] == tier["trials"]]
+    done = "No tier is complete."
+    if complete:
+        done = f"Complete: {'tier' if len(complete) == 1 else 'tiers'} {listed(complete)}."
+    return f"The sweep was stopped early. {done} Add --resume to go on."
+
+
+def _violations(grid: Grid) -> list[dict[str, Any]]:
+    """Return each finding once, by an experiment that showed it alone if there is one."""
+    violations: dict[str, dict[str, Any]] = {}
+    for experiment in sorted(grid.experiments, key=lambda experiment: not experiment.was_alone):
+        for found in experiment.found:
+            violations.setdefault(found.finding, _violation(found, experiment))
+    kinds = {violation["kind"] for violation in violations.values()}
+    for found in grid.in_shared_runs:
+        if found.is_certain and found.kind not in kinds:
+            violations.setdefault(found.finding, _violation(found, None))
+    return list(violations.values())
+
+
+def _violation(found: Found, experiment: Experiment | None) -> dict[str, Any]:
+    cause = None
+    if experiment is not None:
+        cause = {name: getattr(experiment, name) for name in ("group", "step", "fault", "rival", "was_alone")}
+    told = {
+        name: getattr(found, name)
+        for name in ("kind", "finding", "summary", "run", "found_after", "has_faults")
+    }
+    return {**told, "cause": cause}
+
+
+def _rows(experiments: Sequence[Experiment]) -> list[dict[str, Any]]:
+    cells: dict[str, dict[str, dict[str, list[Experiment]]]] = defaultdict(lambda: defaultdict(dict))
+    for experiment in experiments:
+        cells[experiment.group][experiment.step].setdefault(experiment.fault, []).append(experiment)
+    return [
+        {"group": group, "step": step, "cells": {fault: _cell(own) for fault, own in row.items()}}
+        for group, rows in cells.items()
+        for step, row in rows.items()
+    ]
+
+
+def _cell(experiments: Sequence[Experiment]) -> dict[str, Any]:
+    """A cell has an experiment for each rival, and the result of the worst."""
+    worst = min(experiments, key=lambda experiment: list(Result).index(_shown_result(experiment)))
+    return {
+        "result": _shown_result(worst).value,
+        "kinds": sorted({found.kind for experiment in experiments for found in experiment.found}),
+        "rivals": [experiment.rival for experiment in experiments if experiment.rival],
+        "run": worst.run,
+    }
