@@ -19,18 +19,22 @@ WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 # More arguments for pytest, such as a folder or --shuffle=1.
 TESTS =
 
+# It chooses a push's sample of the slow tests.
+COMMIT ?= $(shell git rev-parse --short=7 HEAD)
+
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo test test-all test-push lint nightly bench matrix rates release site clean help
+.PHONY: always demo test test-all test-push lint nightly mutants bench matrix rates release site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
 	@echo "make test-all the slow ones too"
-	@echo "make test-push PART=3/64  what a push runs: the quick tests, those marked every_push, and that part of the slow ones"
+	@echo "make test-push  what a push runs: the quick tests, those marked every_push, and a sample of the slow ones"
 	@echo "make lint     ruff, strict mypy, the layer contract"
-	@echo "make nightly  the long tests, as root: installs their servers, and runs the parts that are left. PART=3 runs one"
+	@echo "make nightly  the long tests, as root: installs their servers, and goes on with a night that was stopped"
+	@echo "make mutants  which small mistakes in the checkers the tests miss: before a release"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
@@ -78,14 +82,17 @@ test-all: $(VENV)/compiled
 	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-push: $(VENV)/installed
-	$(BIN)/pytest -m 'every_push or not nightly' --part=$(or $(PART),1/64) -n $(WORKERS) --dist worksteal $(TESTS)
+	$(BIN)/pytest -m 'every_push or not nightly' --push=$(COMMIT) -n $(WORKERS) --dist worksteal $(TESTS)
 
 # The environment is made with Debian's Python. Servers run as other users, who can't read one in root's home.
 nightly:
 	.ci/install nightly
 	. .ci/environment && $(MAKE) $(VENV)/installed
 	$(PIP) 'splitbrain[docs,nightly]'
-	$(if $(TESTS),. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS),.ci/night $(PART))
+	$(if $(TESTS),. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS),.ci/night $(DATE))
+
+mutants: $(VENV)/installed
+	for area in fast search isolation verifier; do $(BIN)/python benchmarks/mutants.py $$area || exit; done
 
 lint: $(VENV)/installed
 	$(BIN)/ruff check .

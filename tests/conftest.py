@@ -5,7 +5,6 @@ this repository.
 """
 
 import gc
-import math
 import os
 import re
 import shutil
@@ -15,7 +14,6 @@ import time
 from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
-from random import Random
 from zlib import crc32
 
 import pytest
@@ -107,16 +105,6 @@ def _state_of_the_test(_state_of_the_session, request):
 
 
 @pytest.fixture
-def scaled(request):
-    """Return a function that applies `--share` to a nightly test's number of random cases.
-
-    A test that asserts what its cases have covered names the `least` number that it needs.
-    """
-    share = request.config.getoption("--share") if request.node.get_closest_marker("nightly") else 1
-    return lambda cases, least=1: max(least, math.ceil(share * cases))
-
-
-@pytest.fixture
 def wait_until():
     """Wait for a condition; fail with its name when the deadline passes."""
 
@@ -189,37 +177,6 @@ def _reason_to_retry(verdict, stall):
     return "the seeded bug did not show" if failed - {"triggers-fired"} == {"seeded-bug-found"} else ""
 
 
-def pytest_addoption(parser):
-    parser.addoption("--record-passed", type=Path, metavar="FILE", help="add each test that passes to it")
-    parser.addoption(
-        "--part", metavar="K/N", help="of the slow and nightly tests without every_push, run only this part"
-    )
-    parser.addoption("--leave-out", type=Path, metavar="FILE", help="deselect the tests that it lists")
-    parser.addoption("--shuffle", type=int, metavar="SEED", help="run files and their tests in random order")
-    parser.addoption(
-        "--share", type=float, default=1.0, help="draw only this share of the nightly tests' random cases"
-    )
-
-
-class PassedTests:
-    """Lists each test as soon as it has passed, so that a run that is killed can be resumed."""
-
-    def __init__(self, path):
-        self._path, self._called = path, set()
-
-    def pytest_runtest_logreport(self, report):
-        if report.passed and report.when == "call":
-            self._called.add(report.nodeid)
-        elif report.passed and report.when == "teardown" and report.nodeid in self._called:
-            with self._path.open("a") as file:
-                file.write(f"{report.nodeid}\n")
-
-
-def pytest_configure(config):
-    if (record := config.getoption("--record-passed")) and not hasattr(config, "workerinput"):
-        config.pluginmanager.register(PassedTests(record))
-
-
 def pytest_terminal_summary(terminalreporter):
     retries = [
         f"{report.nodeid}: {reason}"
@@ -256,45 +213,6 @@ def _remedies(reasons):
 def _reason_to_skip(report):
     reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
     return reason.removeprefix("Skipped: ")
-
-
-def _in_other_parts(items, part):
-    """Yield the IDs of the dear tests that are not in a part such as "3/16".
-
-    The cases of a function cost about the same, so they are dealt out in turn. The function's name chooses
-    the first part, so no test changes its part when other functions come or go.
-    """
-    number, parts = map(int, part.split("/"))
-    if not 1 <= number <= parts:
-        raise pytest.UsageError(f"There is no part {part}: the first is 1/{parts}.")
-    dealt = Counter()
-    for item in items:
-        marks = {mark.name for mark in item.iter_markers()}
-        if marks & {"slow", "nightly"} and "every_push" not in marks:
-            function = item.nodeid.partition("[")[0]
-            dealt[function] += 1
-            if (crc32(function.encode()) + dealt[function]) % parts != number - 1:
-                yield item.nodeid
-
-
-@pytest.hookimpl(tryfirst=True)  # a test's part must not depend on what -m and -k select
-def pytest_collection_modifyitems(config, items):
-    left_out = set()
-    if part := config.getoption("--part"):
-        left_out.update(_in_other_parts(items, part))
-    if record := config.getoption("--leave-out"):
-        left_out.update(record.read_text().split("\n"))
-    if left_out:
-        config.hook.pytest_deselected(items=[item for item in items if item.nodeid in left_out])
-        items[:] = [item for item in items if item.nodeid not in left_out]
-    seed = config.getoption("--shuffle")
-    if seed is None:
-        # The tests that mostly wait come first, so that others compute meanwhile (one worker gets them).
-        items.sort(key=lambda item: item.get_closest_marker("cluster") is None)
-    else:
-        # A file's tests stay together, since they share fixtures.
-        Random(seed).shuffle(items)
-        items.sort(key=lambda item: Random(f"{seed} {item.location[0]}").random())
 
 
 def pytest_collection_finish():

@@ -1,4 +1,4 @@
-# The night's tests: a job for each part of `make nightly`. The night's campaign is in campaign.yml.
+# The night's tests. The night's campaign is in campaign.yml.
 name: night
 
 on:
@@ -10,23 +10,9 @@ permissions:
   contents: read
 
 jobs:
-  list:
+  tests:
     runs-on: ubuntu-24.04
-    outputs:
-      parts: ${{ steps.parts.outputs.names }}
-    steps:
-      - uses: actions/checkout@v7
-      - id: parts
-        run: echo "names=$(.ci/night --list)" >>"$GITHUB_OUTPUT"
-
-  part:
-    needs: list
-    strategy:
-      fail-fast: false
-      matrix:
-        part: ${{ fromJSON(needs.list.outputs.parts) }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     container:
       image: debian:12
       # Tests make network namespaces and mount file systems. An init process reaps the nodes that they kill.
@@ -39,4 +25,4 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make nightly PART=${{ matrix.part }}
+      - run: make nightly

@@ -24,6 +24,8 @@ from ..agent.launch import START_SECONDS, Launch
 from ..agent.network.strikes import dated
 from ..agent.time_limits import stretched
 from ..errors import HarnessError, UndecidedError, UsageError
+from ..idle.restarts import needs_true_time
+from ..idle.skipper import Skipper
 from .base import CLIENTS, Action, ClearLinks, LinkCounters, Probe, SetLinks
 from .client_connections import NodeClients
 from .events import (
@@ -41,8 +43,6 @@ from .events import (
     Triggered,
 )
 from .hosts.failures import check_setup_factor
-from ..idle.restarts import needs_true_time
-from ..idle.skipper import Skipper
 from .lives import ChildCrash, NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup

@@ -19,15 +19,15 @@ from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..report.output_files import write_text
 from ..report.progress import LiveLine
-from ..sweep.report.summary import announcement, render_sweep, render_sweep_page
 from ..search.real.search import Budget, Search
 from ..search.real.space import Space, open_space
+from ..servers.launch import PREPARED
 from ..sweep.crash_points import DiskSteps
 from ..sweep.grid import Grid, Result, resumed
 from ..sweep.messages import MessageSteps
+from ..sweep.report.summary import announcement, render_sweep, render_sweep_page
 from ..sweep.sweep import Sweep
 from ..sweep.verdict import tiers_of, verdict_of_sweep
-from ..servers.launch import PREPARED
 from ..verdict import exit_code
 from .explore_real import run_options, until_enough
 from .options import emit

@@ -11,12 +11,12 @@ from ..errors import UsageError, meant
 from ..plugins import registry
 from ..running.faults import shell_fault
 from ..servers.adapter import Servers
+from ..servers.faults.administration import ServerMembership, command_fault, maintenance_fault
+from ..servers.faults.upgrade import Upgrade
 from ..servers.roles import clients_role, command_faults, roles_of
 from .aimed import aimed, among
 from .base import BEYOND_THE_MODEL, CONNECTION_FAULTS, Fault
-from ..servers.faults.administration import ServerMembership, command_fault, maintenance_fault
 from .kinds.process import PowerCut, Stop
-from ..servers.faults.upgrade import Upgrade
 from .targets import split_aim
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from splitbrain.systems.contract import SECOND
 
 from ..agent.clock.process_clocks import CLOCK_REALTIME_COARSE, Clocks, SkippedClock, clock_file
 from ..agent.process_tree import parent_of
-from ..errors import UsageError
 from ..backends.base import CLIENTS
+from ..errors import UsageError
 from .sleeps import IS_KNOWN_MACHINE
 from .threads import RUNNING, Threads, is_retransmitting, out_of_reach
 

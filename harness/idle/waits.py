@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 from ..backends.events import Skip
-from .restarts import late_from
 from ..faults.occurrence import Phase
 from ..runner.loop import NEVER, Phases
+from .restarts import late_from
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -29,6 +29,8 @@ from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.lookup import beyond_roles
+from ..idle.remarks import remarks_on_idle_time
+from ..maelstrom.measurements import measure_programs, replies
 from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..running.remarks import remarks_on_what_is_left, with_endpoints
@@ -37,15 +39,14 @@ from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import is_quick, settled_at
 from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
+from ..sweep.trials.verdict import context_of_trials, gates_for_trials
 from ..verdict import Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
-from ..maelstrom.measurements import measure_programs, replies
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
-from ..idle.remarks import remarks_on_idle_time
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
 from .rules.exits import crashes
@@ -53,7 +54,6 @@ from .rules.judgement import judge_facts
 from .rules.timeline import disturbances
 from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
-from ..sweep.trials.verdict import context_of_trials, gates_for_trials
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

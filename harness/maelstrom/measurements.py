@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.values import freeze
 from splitbrain.systems.contract import MILLISECOND
 
+from ..verdict import Gate
 from .clients import FINAL_READ, MALFORMED_REPLY
 from .workloads import Broadcast, GSet, MaelstromWorkload
-from ..verdict import Gate
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence

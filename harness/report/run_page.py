@@ -30,13 +30,13 @@ from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness, shrunk_runs
+from ..sweep.report.race import race_of
 from ..verdict import GATES
 from .history_data import MICROSECOND
 from .logs import log_excerpts
 from .measurements import measured_rows, sensitivity_lines
 from .output_files import write_text
 from .pages import render
-from ..sweep.report.race import race_of
 from .run_timeline import lanes, notes_data
 from .sanity_checks import observed_text
 from .sql import render_witness_page

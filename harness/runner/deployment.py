@@ -33,7 +33,6 @@ from ..backends.capabilities import (
 from ..errors import UsageError
 from ..faults.base import capabilities_for
 from ..faults.kinds.process import PowerCut
-from ..servers.faults.upgrade import Upgrade
 from ..maelstrom.system import check_executable, executable_of
 from ..maelstrom.workloads import Converging, MaelstromWorkload
 from ..plugins import registry
@@ -45,6 +44,7 @@ from ..servers import Servers
 from ..servers.builds import AT, UPGRADE_TO, fetch_builds
 from ..servers.checks import check_backend
 from ..servers.disk_model import disk_model
+from ..servers.faults.upgrade import Upgrade
 from ..servers.launch import TIMEOUT_SHARE, Deployment, describe
 from ..servers.local_files import adapter_files, files_beside, texts_of
 from ..servers.role_sources import role_source

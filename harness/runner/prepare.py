@@ -51,8 +51,8 @@ from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..spec.run_spec import RunSpec, check_limits, places
 from ..spec.workload_options import with_mix
 from ..store.directory import RunDirectory, is_run
-from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 from ..sweep.trials.prepare import fit_for_trials
+from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -24,12 +24,12 @@ from splitbrain.systems.contract import SECOND
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
 from ..generators import Liftable, time_limit
+from ..idle.waits import IdleTime
 from ..judging.rules import waiting
 from ..judging.rules.exits import stay_up_time
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
-from ..idle.waits import IdleTime
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer

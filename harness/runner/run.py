@@ -23,13 +23,13 @@ from ..plugins.revisions import revision_of
 from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
+from ..sweep.trials.driver import TrialDriver
 from ..verdict import Cause
 from .deployment import cluster_for
 from .fact_recorder import FactRecorder
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .real_phases import RealRun
 from .saved_folders import keep_what_matters, write_starts
-from ..sweep.trials.driver import TrialDriver
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -31,8 +31,8 @@ from .grid import Expected
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from .trials.log import Message
     from .baseline import BaselineCall
+    from .trials.log import Message
 
 READ_ROUNDS, WRITE_ROUNDS = 3, 20
 """How many rounds of a loop are steps."""

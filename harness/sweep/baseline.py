@@ -19,17 +19,17 @@ from msgspec.structs import replace
 
 from ..backends.base import CLIENTS
 from ..faults.trials import FIRST_TWO_NODES, NAMES_OTHER_KEY
-from .trials.background import REST_SECONDS
-from .trials.labels.shapes import shape_of_result
 from .declared import Declared
 from .grid import Script
+from .trials.background import REST_SECONDS
+from .trials.labels.shapes import shape_of_result
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from .trials.log import Message, TrialLog, TrialRecord
     from .calls import Calls
     from .rest import Rest
+    from .trials.log import Message, TrialLog, TrialRecord
 
 REPEATS = 3
 THOROUGH_REST_SECONDS, BRIEF_REST_SECONDS = 12.0, 0.1

@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..backends.events import DiskPoint
-    from ..store.directory import RunDirectory
     from ..search.real.space import Space
+    from ..store.directory import RunDirectory
 
 ALSO_AFTER = ("rename", "unlink", "truncate")
 """These destroy something, and the next call may be a common one at which crashes seldom follow them."""

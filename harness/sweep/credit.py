@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ..faults.trials import MessagePoint
-    from .trials.log import Message, TrialLog, TrialRecord
     from .baseline import BaselineCall
     from .grid import Experiment, Script
     from .scenarios import Scenario
+    from .trials.log import Message, TrialLog, TrialRecord
 
 LATE_RIVAL_SECONDS = 0.5
 NOVELTY = (REQUEST_IS_NEW, REQUEST_NAMES_ID)

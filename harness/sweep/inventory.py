@@ -15,20 +15,20 @@ from msgspec import Struct
 from splitbrain.checkers.values import listed
 
 from ..faults.trials import NAMES_OTHER_KEY, MessagePoint
-from .trials.labels.connection import PROTOCOLS
-from .trials.log import UnreadLink
 from .aims import WRITE_ROUNDS, aims_at, is_right_after
 from .baseline import REPEATS, Purpose, reply_of
 from .grid import Result
 from .message_faults import script_of
+from .trials.labels.connection import PROTOCOLS
+from .trials.log import UnreadLink
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from .trials.log import Message, TrialLog, TrialRecord
     from .baseline import BaselineCall
     from .grid import Experiment
     from .scenarios import Scenario
+    from .trials.log import Message, TrialLog, TrialRecord
 
 
 class Status(StrEnum):

@@ -13,21 +13,21 @@ from ..backends.base import CLIENTS
 from ..errors import UsageError, meant
 from ..faults import trials
 from ..faults.trials import HOLDS, MESSAGE_FAULTS, FaultName, MessageFault, MessagePoint
-from .trials.idle import unasked_roles
 from ..servers.adapter import Servers
 from ..servers.roles import roles_of
 from .aims import Step, aims_at, expected_of, numbered
 from .baseline import FROM_SECOND_NODE
 from .grid import Experiment, Script
+from .trials.idle import unasked_roles
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
     from ..runner.prepare import Prepared
-    from .trials.log import Message, TrialRecord
     from .rest import Rest
     from .scenarios import Scenario
     from .survey import Survey
+    from .trials.log import Message, TrialRecord
 
 USUAL_LEASE_SECONDS = 1.0
 LONGEST_LEARNED_LEASE_SECONDS = 10.0

@@ -15,9 +15,6 @@ from ..backends.base import CLIENTS
 from ..faults import trials
 from ..faults.plan import Plan
 from ..faults.trials import MESSAGE_FAULTS
-from .trials.verdict import TRIALS_RAN
-from .trials.background import REST_SECONDS
-from .trials.log import TrialLog, read_trials
 from ..verdict import Cause
 from .baseline import (
     THOROUGH_REST_SECONDS,
@@ -49,15 +46,18 @@ from .rest import Rest, surely_at_rest
 from .scenarios import Scenario, scenarios_of
 from .steps import Observed, Steps, counted
 from .survey import Survey
+from .trials.background import REST_SECONDS
+from .trials.log import TrialLog, read_trials
+from .trials.verdict import TRIALS_RAN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..faults.trials import MessagePoint, Trial
     from ..runner.prepare import Prepared
-    from .trials.log import TrialRecord
     from ..store.directory import RunDirectory
     from .grid import Experiment, Script
+    from .trials.log import TrialRecord
 
 LOAD_SECONDS = 3.0
 MAX_JOB_RATE = 8.0

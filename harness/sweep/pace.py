@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..faults.trials import KILL
-from .trials.background import MIN_QUIET_SECONDS
 from .baseline import Purpose
+from .trials.background import MIN_QUIET_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

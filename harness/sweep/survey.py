@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec.structs import replace
 
 from ..faults.trials import FIRST_TWO_NODES, FOLLOWS_OPERATION, NAMES_OTHER_KEY
-from .trials.labels.base import ANYTHING
 from .aims import aims_at
 from .baseline import Purpose, on_fresh_keys, reply_of
+from .trials.labels.base import ANYTHING
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping, Sequence

@@ -19,8 +19,8 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from ..judging.context import first_seen
-from ..store.directory import RunDirectory
 from ..search.real.cases import Case
+from ..store.directory import RunDirectory
 from .grid import Experiment, Found, Grid, Result
 
 if TYPE_CHECKING:

@@ -35,11 +35,11 @@ from splitbrain.search.real import space as real_space
 from splitbrain.search.real.cases import Case
 from splitbrain.search.real.search import CaseRun, Progress
 from splitbrain.search.real.verdict import verdict_of as verdict_of_real
-from splitbrain.sweep.grid import Crash, Experiment, Grid, Result
-from splitbrain.sweep.verdict import verdict_of_sweep
 from splitbrain.search.task import Task
 from splitbrain.search.verdict import verdict_of, verdict_of_crashes
 from splitbrain.store.run_journals import Run
+from splitbrain.sweep.grid import Crash, Experiment, Grid, Result
+from splitbrain.sweep.verdict import verdict_of_sweep
 
 TESTS = Path(__file__).parents[1]
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)

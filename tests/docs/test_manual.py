@@ -8,9 +8,9 @@ import click
 import pytest
 
 from splitbrain.cli import command as cli
-from splitbrain.servers.faults.upgrade import Upgrade
 from splitbrain.judging.measurements import REQUIRABLE
 from splitbrain.plugins import registry
+from splitbrain.servers.faults.upgrade import Upgrade
 from splitbrain.systems import System
 from splitbrain.verdict import GATES, KINDS
 

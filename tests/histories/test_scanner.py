@@ -205,11 +205,10 @@ def damaged(rng):
     return text
 
 
-@pytest.mark.parametrize("count", [600, pytest.param(100_000, marks=pytest.mark.nightly)])
-def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(compare, count, scaled):
-    count = scaled(count)
-    scanned = sum(compare(damaged(random.Random(seed))) is not None for seed in range(count))
-    assert count // 20 < scanned < count // 2
+@pytest.mark.seeds(fixed=600, seconds=30)
+def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(compare, seeds):
+    scanned = sum(compare(damaged(random.Random(seed))) is not None for seed in seeds)
+    assert seeds.count // 20 < scanned < seeds.count // 2
 
 
 WRITE = {"process": 0, "type": "invoke", "f": "write", "value": 1}

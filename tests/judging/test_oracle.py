@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import hypothesis
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
@@ -131,19 +132,16 @@ def check_broken(cluster):
     assert verdict.valid is not run.has_shown, verdict.reason
 
 
-@pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
-def test_a_cluster_without_a_defect_is_never_invalid(many, scaled):
-    settings(max_examples=scaled(many))(given(correct_clusters())(check_correct))()
+def test_a_cluster_without_a_defect_is_never_invalid():
+    settings(max_examples=CLUSTERS)(given(correct_clusters())(check_correct))()
 
 
-@pytest.mark.parametrize("many", [CLUSTERS, pytest.param(10_000, marks=pytest.mark.nightly)])
-def test_a_cluster_whose_defect_has_shown_is_never_valid(many, scaled):
-    settings(max_examples=scaled(many))(given(broken_clusters())(check_broken))()
+def test_a_cluster_whose_defect_has_shown_is_never_valid():
+    settings(max_examples=CLUSTERS)(given(broken_clusters())(check_broken))()
 
 
-@pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
-def test_a_cluster_that_goes_on_failing_in_part_is_never_valid(many, scaled):
-    settings(max_examples=scaled(many))(given(clusters_that_fail_in_part())(check_partial))()
+def test_a_cluster_that_goes_on_failing_in_part_is_never_valid():
+    settings(max_examples=CLUSTERS // 4)(given(clusters_that_fail_in_part())(check_partial))()
 
 
 @pytest.mark.parametrize(
@@ -175,6 +173,21 @@ def test_a_run_waits_until_a_few_failures_are_lived_down_or_clear(cluster):
     assert Run(cluster).verdict().valid is not True
 
 
-@pytest.mark.parametrize("many", [CLUSTERS // 4, pytest.param(2_500, marks=pytest.mark.nightly)])
-def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid(many, scaled):
-    settings(max_examples=scaled(many))(given(clusters_that_need_one_node())(check_broken))()
+def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid():
+    settings(max_examples=CLUSTERS // 4)(given(clusters_that_need_one_node())(check_broken))()
+
+
+@pytest.mark.seeds(seconds=180)
+@pytest.mark.parametrize(
+    ("clusters", "check"),
+    [
+        (correct_clusters, check_correct),
+        (broken_clusters, check_broken),
+        (clusters_that_fail_in_part, check_partial),
+        (clusters_that_need_one_node, check_broken),
+    ],
+    ids=lambda function: function.__name__,
+)
+def test_new_clusters_of_each_kind_get_their_verdict(clusters, check, seeds):
+    for each in seeds:
+        hypothesis.seed(each)(settings(max_examples=CLUSTERS // 4)(given(clusters())(check)))()

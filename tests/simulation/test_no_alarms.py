@@ -9,21 +9,19 @@ from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits
 from splitbrain.support.workers import cores
 
-SEEDS_AT_ONCE = 1_000
-"""All seeds of the slowest system take an hour, which no part of the night has."""
+SEEDS_AT_ONCE = 34
+"""Twice the period in which the kinds of case take turns."""
 
 
-def run(system, first, seeds):
-    return explore(
-        plan_campaign(system, (), Limits()), first=first, seeds=seeds, jobs=cores(), keep_going=True
-    )
+def run(system, first, seeds, jobs):
+    return explore(plan_campaign(system, (), Limits()), first=first, seeds=seeds, jobs=jobs, keep_going=True)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize(("system", "seeds"), [("raft", 200), ("kv", 150), ("two-phase-commit", 30)])
 def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds):
-    campaign = run(system, 0, seeds)
+    campaign = run(system, 0, seeds, cores())
     assert campaign.findings == []
     assert campaign.unrepeated == {}
     assert campaign.runs == seeds
@@ -32,10 +30,10 @@ def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds)
     assert len(campaign.undecided) < seeds // 3
 
 
-@pytest.mark.nightly
+@pytest.mark.seeds(seconds=480, step=SEEDS_AT_ONCE)
 @pytest.mark.parametrize("system", names("systems"))
-@pytest.mark.parametrize("first", range(1_000_000, 1_010_000, SEEDS_AT_ONCE))
-def test_ten_thousand_seeds_of_each_system_raise_no_alarm(system, first, scaled):
-    campaign = run(system, first, scaled(SEEDS_AT_ONCE))
-    assert campaign.findings == []
-    assert campaign.unrepeated == {}
+def test_new_seeds_of_each_system_raise_no_alarm(system, seeds):
+    for first in seeds:
+        campaign = run(system, first, SEEDS_AT_ONCE, jobs=1)
+        assert campaign.findings == []
+        assert campaign.unrepeated == {}

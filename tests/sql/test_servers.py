@@ -143,12 +143,10 @@ def test_a_missing_right_is_one_sentence(splitbrain, postgresql):
 @pytest.mark.nightly
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "sqlite"])
-def test_serializable_raises_no_alarm(splitbrain, request, scaled, engine):
+def test_serializable_raises_no_alarm(splitbrain, request, engine):
     server = None if engine == "sqlite" else request.getfixturevalue(engine)
     url = {"sqlite": "sqlite:", "mariadb": f"mariadb://test@127.0.0.1:{server}/test"}.get(
         engine
     ) or server.url
-    ended = splitbrain(
-        "sql", url, "--level", "serializable", "--trials", scaled(3000) + len(SHAPES), "--json"
-    )
+    ended = splitbrain("sql", url, "--level", "serializable", "--trials", 3000 + len(SHAPES), "--json")
     assert (ended.code, ended.cells) == (0, {"SERIALIZABLE": {}})

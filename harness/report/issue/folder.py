@@ -42,6 +42,7 @@ from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
 from ...support.log_lines import telling_lines
 from ...sweep.report.race import race_of
+from ...sweep.report.trial_logs import lines_of_trial
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
 from ..stored_story import read_story
@@ -49,7 +50,6 @@ from ..text import plural
 from ..witness.view import witness_of
 from .markdown import Material, render_issue
 from .steps import forming_code
-from ...sweep.report.trial_logs import lines_of_trial
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

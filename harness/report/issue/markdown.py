@@ -17,8 +17,8 @@ from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
 from ...servers.builds import COMPOSE, LOAD
-from ...verdict import KINDS
 from ...sweep.report.race import call_in_words, race_of, render_race
+from ...verdict import KINDS
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
 from ..witness.view import Witness, witness_of

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
-from ...servers.faults.administration import Maintenance
 from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
@@ -17,6 +16,7 @@ from ...faults.targets import split_aim
 from ...runner.deployment import may_mount
 from ...runner.prepare import Prepared, RunOptions, implied_faults, prepare
 from ...servers.builds import names_running_system
+from ...servers.faults.administration import Maintenance
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -14,8 +14,8 @@ from splitbrain.systems.promise import Broken, Promise, Run
 
 from ... import generators as gen
 from ...errors import UsageError
-from .commands import kind_of
 from ...workloads.base import Workload
+from .commands import kind_of
 
 AT_THE_END = ("finally", "eventually")
 """In this order: a check that the system has recovered may write, and the final checks don't expect that."""

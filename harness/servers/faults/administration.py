@@ -10,12 +10,12 @@ from msgspec import Meta
 
 from ...backends.base import ChangeMembers, Kill, Maintain, Restart, RunCommand, SpoilDisk
 from ...errors import UsageError
-from ..adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
-from ..roles import CommandFault  # noqa: TC001  as above
 from ...faults.base import Draw, Fault, Injection, Room
 from ...faults.evidence import Evidence, actions_succeeded
-from ...faults.targets import Cluster, ClusterView, choose, read_aim, resolve
 from ...faults.kinds.membership import check_one_target
+from ...faults.targets import Cluster, ClusterView, choose, read_aim, resolve
+from ..adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
+from ..roles import CommandFault  # noqa: TC001  as above
 
 if TYPE_CHECKING:
     from random import Random

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...backends.base import CLIENTS
 from ...faults import trials
 from ...faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
+from ...report.text import GAP, as_json, shorten, wrap
+from ...support.typed_json import from_json
 from ..trials.idle import unasked_roles
 from ..trials.labels.base import ANYTHING
 from ..trials.labels.sql import first_table, verb_and_table
 from ..trials.log import Message, TrialRecord
-from ...support.typed_json import from_json
-from ...report.text import GAP, as_json, shorten, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -7,12 +7,12 @@ from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..grid import RIVAL_PLACES
-from ...store.directory import RunDirectory, is_run
 from ...report.pages import render
-from .race import Race, brief, race_of, render_race, shorten_step
 from ...report.text import GAP, plural, printable, terminal_width, wrap
 from ...report.verdict import WORDS, command_line, headline, indented, joined
+from ...store.directory import RunDirectory, is_run
+from ..grid import RIVAL_PLACES
+from .race import Race, brief, race_of, render_race, shorten_step
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

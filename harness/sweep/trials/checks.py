@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
-    from .log import TrialRecord
-    from ...workloads.base import Workload
     from ...runner.loop import Phases
     from ...runner.prepare import Prepared
+    from ...workloads.base import Workload
+    from .log import TrialRecord
     from .script import KeptHistory
 
     Lines = Sequence[Mapping[str, Any]]

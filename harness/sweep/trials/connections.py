@@ -6,13 +6,13 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from .log import UnreadLink
 from .labels.connection import ConnectionReader
+from .log import UnreadLink
 
 if TYPE_CHECKING:
     from ...faults.trials import MessageFault
-    from .log import Link, Message
     from .labels.base import Reply, Request
+    from .log import Link, Message
 
 UNFINISHED = "a request that never ended"
 

@@ -30,10 +30,10 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.trials import HOLDS, REPLY_HAS_DATA, REPLY_NAMES_KEY, RIVAL_SECONDS, STALL, Call, Trial
 from ...generators import lift
-from .log import Message, TrialLog, TrialRecord, write_trials
 from .background import BACKGROUND_SECONDS, JOB_SECONDS, MIN_QUIET_SECONDS, REST_SECONDS, Jobs, Quiet
 from .checks import TrialChecks
 from .idle import unasked_roles
+from .log import Message, TrialLog, TrialRecord, write_trials
 from .rivals import has_work, is_blocked
 from .script import KeptHistory, Ordered, Script
 from .stage import Stage
@@ -44,11 +44,11 @@ if TYPE_CHECKING:
 
     from ...backends.process_cluster import ProcessCluster
     from ...faults.occurrence import FaultRecord
-    from ...store.directory import RunDirectory
-    from ...workloads.base import Workload
     from ...runner.interpreter import Recorder
     from ...runner.loop import Phases
     from ...runner.prepare import Prepared
+    from ...store.directory import RunDirectory
+    from ...workloads.base import Workload
 
 ANSWERED = ("ok", "fail")
 OF_REPLY = (REPLY_HAS_DATA, REPLY_NAMES_KEY)

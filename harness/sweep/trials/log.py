@@ -9,7 +9,14 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from msgspec import Struct
 
-from ...faults.trials import NAMES_OTHER_KEY, REPLY_NAMES_KEY, REQUEST_NAMES_KEY, FaultName, Mark, MessagePoint
+from ...faults.trials import (
+    NAMES_OTHER_KEY,
+    REPLY_NAMES_KEY,
+    REQUEST_NAMES_KEY,
+    FaultName,
+    Mark,
+    MessagePoint,
+)
 from ...support.typed_json import from_json, to_json
 
 if TYPE_CHECKING:

@@ -33,8 +33,8 @@ from ...faults.trials import (
 )
 
 if TYPE_CHECKING:
-    from .log import Message
     from .labels.base import Reply, Request
+    from .log import Message
 
 INHERITED: tuple[Mark, ...] = (REQUEST_NAMES_ID, REQUEST_IS_NEW)
 """A COMMIT has no values, and gets these from its transaction."""

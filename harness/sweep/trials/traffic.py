@@ -26,9 +26,9 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
 from ...faults.trials import NAMES_OTHER_KEY, MessageFault, MessagePoint, Trial
-from .log import Link, Message, Side, TrialLog, TrialRecord
 from .connections import Connection, OpenRequest
 from .labels.shapes import digest_of_reply
+from .log import Link, Message, Side, TrialLog, TrialRecord
 from .marks import Marker
 from .owners import NOBODY, Owners
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .log import read_trials
 from ...support.typed_json import to_json
 from ...verdict import Gate
+from .log import read_trials
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,6 +10,7 @@ import stat
 import tempfile
 from pathlib import Path
 
+import hypothesis
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
@@ -199,11 +200,14 @@ class BothFolders(RuleBasedStateMachine):
         self.both(set_times)
 
 
-@pytest.mark.parametrize("examples", [15, pytest.param(500, marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=1, seconds=45)
 @pytest.mark.slow
-def test_every_call_has_the_result_that_it_has_on_a_real_folder(disk, tmp_path, examples):
-    chosen = settings(max_examples=examples, stateful_step_count=30)
-    run_state_machine_as_test(lambda: BothFolders(tmp_path, disk.path), settings=chosen)
+def test_every_call_has_the_result_that_it_has_on_a_real_folder(disk, tmp_path, seeds):
+    chosen = settings(max_examples=15, stateful_step_count=30)
+    for each in seeds:
+        run_state_machine_as_test(
+            hypothesis.seed(each)(lambda: BothFolders(tmp_path, disk.path)), settings=chosen
+        )
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ says what the verdict must be.
 
 import json
 
+import hypothesis
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
@@ -30,7 +31,6 @@ NAMES = sorted({f for model in BUILT_IN for f in model.functions})
 FEW = settings(
     max_examples=25, deadline=None, derandomize=True, database=None, suppress_health_check=list(HealthCheck)
 )
-NIGHTLY = 2000
 
 SCALARS = st.one_of(
     st.sampled_from([None, True, False, 0, 1, 2, 1.0, 0.0, -0.0, "", "a", "1", "\x00\x1b\n\u202e</script>"]),
@@ -145,11 +145,15 @@ def test_a_strange_history_is_refused_or_decided_and_proved(name):
     strange_histories(MODELS[name], FEW)
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(7200)
+@pytest.mark.seeds(seconds=90)
 @pytest.mark.parametrize("name", MODELS)
-def test_a_strange_history_is_refused_or_decided_and_proved_all_night(name, scaled):
-    strange_histories(MODELS[name], settings(FEW, max_examples=scaled(NIGHTLY), derandomize=False))
+def test_a_strange_history_is_refused_or_decided_and_proved_with_new_seeds(name, seeds):
+    for each in seeds:
+        strange_histories(MODELS[name], with_seed(each))
+
+
+def with_seed(number):
+    return lambda test: hypothesis.seed(number)(FEW(test))
 
 
 def strange_histories(model, amount):
@@ -236,8 +240,8 @@ def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict(name
     near_histories(TYPES[name], FEW)
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(7200)
+@pytest.mark.seeds(seconds=90)
 @pytest.mark.parametrize("name", TYPES)
-def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict_all_night(name, scaled):
-    near_histories(TYPES[name], settings(FEW, max_examples=scaled(NIGHTLY), derandomize=False))
+def test_a_history_that_was_changed_here_and_there_gets_the_oracles_verdict_with_new_seeds(name, seeds):
+    for each in seeds:
+        near_histories(TYPES[name], with_seed(each))

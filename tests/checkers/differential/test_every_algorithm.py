@@ -1,10 +1,6 @@
 """Every algorithm on very many histories: an order that it gives is one, and what it refutes has none."""
 
-import os
-from concurrent.futures import ProcessPoolExecutor
-from functools import partial
 from itertools import islice
-from multiprocessing import get_context
 
 import pytest
 from every_algorithm import WHOLE, together
@@ -13,14 +9,12 @@ from many_histories import Histories
 from sequential_types import TYPES
 from small_histories import calls_of, events, linearizable
 
-from campaign import BATCH, Campaign, Tally, compare, complaints, names_of
+from campaign import BATCH, Campaign, compare, complaints
 from splitbrain.checkers.linearizability.fast import zones
 from splitbrain.checkers.linearizability.search import crashed_calls
-from splitbrain.checkers.models import BUILT_IN
 from splitbrain.histories import build_history
 
 SAMPLE = 440
-NIGHTLY = 1_000_000
 OF_ITS_OWN = {
     "sets": "set, unique values",
     "queues": "fifo-queue, unique values",
@@ -58,16 +52,14 @@ def test_the_algorithm_of_a_data_type_leaves_hardly_a_history_undecided(algorith
     assert min(valid, invalid) > SAMPLE // 20
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(14400)
-@pytest.mark.parametrize("model", [model.name for model in BUILT_IN])
-def test_what_each_algorithm_says_of_a_million_histories_is_true(model, scaled):
-    names, workers = names_of(model), os.cpu_count() or 1
-    each = scaled(NIGHTLY / len(names) / workers)
-    with ProcessPoolExecutor(workers, get_context("spawn")) as pool:
-        for name in names:
-            tallies = pool.map(partial(compare, name, each), [(which, workers) for which in range(workers)])
-            mixed(name, sum(tallies, Tally()))
+@pytest.mark.seeds(seconds=420)
+@pytest.mark.parametrize("name", TYPES)
+def test_what_each_algorithm_says_of_new_histories_is_true(name, seeds):
+    campaign = Campaign(name)
+    for seed in seeds:
+        tally = campaign.run(seed, campaign.tally.different + SAMPLE)
+        assert not tally.complaints, "\n\n".join(tally.complaints)
+    assert 0 < tally.valid < tally.different
 
 
 @pytest.mark.slow

@@ -181,12 +181,12 @@ def parsed(word):
     return json.loads(word) if word and re.fullmatch(SHAPES["VALUE"], word) else word
 
 
-@pytest.mark.parametrize("count", [300, pytest.param(3_000, marks=pytest.mark.nightly)])
-def test_each_fact_of_an_explanation_is_true_of_the_whole_history(count):
+@pytest.mark.seeds(fixed=300, seconds=45, least=1_500)
+def test_each_fact_of_an_explanation_is_true_of_the_whole_history(seeds):
     met, false = Counter(), {}
-    for name in NAMES:
-        data_type = TYPES[name]
-        for seed in range(count):
+    for seed in seeds:
+        for name in NAMES:
+            data_type = TYPES[name]
             lines = lines_of(data_type, drawn(f"{name} {seed}"), reuse=False)
             history = build_history(lines, keyed="no")
             for violation in check_linearizable(history, MODELS[data_type.model], keyed="no").violations:

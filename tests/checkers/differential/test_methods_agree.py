@@ -5,7 +5,6 @@ A new algorithm takes part as soon as `check --method` names it, a new data type
 """
 
 import json
-from itertools import count, islice
 
 import pytest
 from hypothesis import given, settings
@@ -19,7 +18,6 @@ METHODS = next(each.type.choices for each in check.params if each.name == "metho
 SAMPLE = 300
 ENOUGH = 40
 """A method that has decided none of so many histories doesn't know the data type."""
-NIGHTLY = 3_000
 
 
 def compare(name, method, seeds):
@@ -57,12 +55,11 @@ def test_an_algorithm_says_what_trying_all_orders_says(name, method):
         assert verdicts[False] > SAMPLE // 20
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(7200)
+@pytest.mark.seeds(seconds=180)
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.parametrize("name", TYPES)
-def test_an_algorithm_says_what_trying_all_orders_says_all_night(name, method, scaled):
-    compare(name, method, islice(count(SAMPLE), scaled(NIGHTLY)))
+def test_an_algorithm_says_what_trying_all_orders_says_of_new_histories(name, method, seeds):
+    compare(name, method, seeds)
 
 
 @pytest.mark.slow

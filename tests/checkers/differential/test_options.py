@@ -158,10 +158,10 @@ def test_each_option_is_drawn_or_bears_on_no_verdict():
     assert DRAWN | ELSEWHERE.keys() | BEAR_ON_NO_VERDICT == set(KEYWORDS)
 
 
-@pytest.mark.parametrize("count", [200, pytest.param(5_000, marks=pytest.mark.nightly)])
-def test_the_verdict_under_any_options_is_that_of_the_oracle(count, tmp_path):
+@pytest.mark.seeds(fixed=200, seconds=30, least=1_000)
+def test_the_verdict_under_any_options_is_that_of_the_oracle(seeds, tmp_path):
     met, path = Counter(), tmp_path / "history.jsonl"
-    for seed in range(count):
+    for seed in seeds:
         case = Drawn(seed)
         path.write_text("".join(f"{json.dumps(line)}\n" for line in case.lines))
         verdict = splitbrain.check(path, TYPES[case.name].model, **case.options)

@@ -24,19 +24,19 @@ TYPES["rising counter"] = sequential_types.Counter(1, 2, 3, 0)
 TYPES["falling counter"] = sequential_types.Counter(-1, -2)
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(3_000, marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=100, seconds=30, least=300)
 @pytest.mark.parametrize("name", TYPES)
-def test_small_histories_get_the_oracles_verdict_and_a_proof(name, count, monkeypatch):
+def test_small_histories_get_the_oracles_verdict_and_a_proof(name, seeds, monkeypatch):
     monkeypatch.setattr(banks, "MIN_CALLS", 0)
     monkeypatch.setattr(counters, "UNEQUAL_MIN_CALLS", 0)
     orders, run = [], read_by_read.ReadByRead.run
     monkeypatch.setattr(
         read_by_read.ReadByRead, "run", lambda *given: orders.append(run(*given)) or orders[-1]
     )
-    for seed in range(count):
+    for seed in seeds:
         lines = lines_of(TYPES[name], drawn(f"{name} {seed}"), reuse=seed % 2)
         assert complaint(TYPES[name], lines, "auto") in (True, False, "unknown"), seed
-    assert sum(map(bool, orders)) > count / 10
+    assert sum(map(bool, orders)) > seeds.count / 10
 
 
 def unequal_additions(count, clients):

@@ -24,13 +24,12 @@ TYPES = sequential_types.TYPES | {"counter, growing": sequential_types.Counter(1
 BANKS = ["bank", "bank, unknown opening", "overdraft-bank"]
 MERGING = ["fenced-lock", "multi-register", "rw-register", "counter, growing", "versioned-register"]
 WITH_WINDOWS = [*BANKS, *MERGING, "consensus", "counter, returning"]
-SAMPLES = [pytest.param(60), pytest.param(1_500, marks=pytest.mark.nightly)]
 NOTHING_FOUND = Decided(Undecided("nothing was found"), "none")
 
 
-def histories(name, count):
+def histories(name, seeds):
     """Yield small histories, each with the oracle's verdict."""
-    for seed in range(count):
+    for seed in seeds:
         lines = lines_of(TYPES[name], drawn(f"{name} {seed}"), reuse=seed % 2)
         history = build_history(lines, keyed="no")
         if any(each.status == "ok" for each in history):
@@ -41,12 +40,12 @@ def checked(name, history):
     return check.check_linearizable(history, MODELS[TYPES[name].model], keyed="no", **TYPES[name].options)
 
 
-def refuted_only_by(decide, name, count, monkeypatch):
+def refuted_only_by(decide, name, seeds, monkeypatch):
     """Return the certificates that one algorithm leads to, after comparing each with the oracle."""
     monkeypatch.setattr(check, "dispatch", SimpleNamespace(decide=decide))
     monkeypatch.setattr(earliest, "MAX_VISITED_CALLS", 0)  # it would ask the other algorithms
     proofs = []
-    for history, is_valid in histories(name, count):
+    for history, is_valid in histories(name, seeds):
         result = checked(name, history)
         assert "wrongly refuted" not in result.reason
         if result.valid is False:
@@ -62,23 +61,23 @@ def by_windows(stage, calls, kinds, model, _initial, budget, **_):
     return next(filter(None, found), NOTHING_FOUND)
 
 
-@pytest.mark.parametrize("count", SAMPLES)
+@pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", WITH_WINDOWS)
-def test_a_history_with_a_refuted_window_is_invalid_and_its_proof_holds(name, count, monkeypatch):
+def test_a_history_with_a_refuted_window_is_invalid_and_its_proof_holds(name, seeds, monkeypatch):
     decide = partial(by_windows, near_dead_end._DeadEnd.by_narrow_windows)
-    assert any(proof["past"] is not None for proof in refuted_only_by(decide, name, count, monkeypatch))
+    assert any(proof["past"] is not None for proof in refuted_only_by(decide, name, seeds, monkeypatch))
 
 
-@pytest.mark.parametrize("count", SAMPLES)
+@pytest.mark.seeds(fixed=180, seconds=15, least=900)
 @pytest.mark.parametrize("name", MERGING)
-def test_merged_states_refute_only_invalid_histories(name, count, monkeypatch):
+def test_merged_states_refute_only_invalid_histories(name, seeds, monkeypatch):
     decide = partial(by_windows, near_dead_end._DeadEnd.by_wide_windows)
-    assert any(proof["kind"] == "prices" for proof in refuted_only_by(decide, name, 3 * count, monkeypatch))
+    assert any(proof["kind"] == "prices" for proof in refuted_only_by(decide, name, seeds, monkeypatch))
 
 
-@pytest.mark.parametrize("count", SAMPLES)
+@pytest.mark.seeds(fixed=180, seconds=15, least=900)
 @pytest.mark.parametrize("name", BANKS)
-def test_a_bank_with_a_shortfall_is_invalid_and_its_proof_holds(name, count, monkeypatch):
+def test_a_bank_with_a_shortfall_is_invalid_and_its_proof_holds(name, seeds, monkeypatch):
     def decide(calls, kinds, _model, _initial, budget, **_):
         try:
             search = banks._Search(calls, kinds, Watch(budget))
@@ -87,23 +86,23 @@ def test_a_bank_with_a_shortfall_is_invalid_and_its_proof_holds(name, count, mon
         refutation = shortfalls.refute(calls, search.is_read, search.terms)
         return NOTHING_FOUND if refutation is None else Decided(refutation, "banks")
 
-    assert {proof["kind"] for proof in refuted_only_by(decide, name, 3 * count, monkeypatch)} == {"shortfall"}
+    assert {proof["kind"] for proof in refuted_only_by(decide, name, seeds, monkeypatch)} == {"shortfall"}
 
 
-def valid_histories(name, count):
+def valid_histories(name, seeds):
     """Yield valid histories, each with the assumptions of its certificate."""
-    for history, is_valid in histories(name, count):
+    for history, is_valid in histories(name, seeds):
         if is_valid:
             assumed = dict(checked(name, history).certificate)
             del assumed["keys"]
             yield history, assumed | {"key": None}
 
 
-@pytest.mark.parametrize("count", SAMPLES)
+@pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", WITH_WINDOWS)
-def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, count):
+def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
     searched = 0
-    for history, assumed in valid_histories(name, count):
+    for history, assumed in valid_histories(name, seeds):
         for start in (each for each in history if each.status == "ok"):
             operations = [
                 {"position": each.invoke, "as": "kept" if each.invoke > start.complete else "crashed"}
@@ -117,14 +116,14 @@ def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, count):
                 answers.append(verify(window | {"kind": "prices", "prices": []}, history))
             assert [answer.holds for answer in answers] == [False] * len(answers), window
             searched += "Nothing is refuted" in answers[0].reason
-    assert searched > count / 10
+    assert searched > seeds.count / 10
 
 
-@pytest.mark.parametrize("count", SAMPLES)
+@pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", BANKS)
-def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, count):
+def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
     added_up = 0
-    for history, assumed in valid_histories(name, count):
+    for history, assumed in valid_histories(name, seeds):
         reads = [each.invoke for each in history if each.f == "read" and each.status == "ok"]
         pairs = [list(pair) for pair in itertools.product(reads[:3], repeat=2)]
         chains = [[pair] for pair in pairs] + [[one, other] for one in pairs for other in pairs[1:3]]
@@ -133,31 +132,31 @@ def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, count):
             answer = verify(proof, history)
             assert answer.holds is False, proof
             added_up += "Nothing is refuted" in answer.reason
-    assert added_up > count / 10
+    assert added_up > seeds.count / 10
 
 
 CONTAINERS = ["fifo-queue", "queue", "stack", "priority-queue"]
 COUNTED = [*CONTAINERS, *(f"{name}, unique values" for name in CONTAINERS), "counter", "counter, growing"]
 
 
-@pytest.mark.parametrize("count", [30, pytest.param(1_500, marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=90, seconds=15, least=450)
 @pytest.mark.parametrize("name", COUNTED)
-def test_what_counting_refutes_is_invalid_and_its_proof_holds(name, count, monkeypatch):
+def test_what_counting_refutes_is_invalid_and_its_proof_holds(name, seeds, monkeypatch):
     def decide(calls, kinds, model, _initial, budget, **_):
         refute = counter_bounds.refute if "counter" in name else partial(lost_values.refute, model)
         refutation = refute(calls, kinds, Watch(budget))
         return NOTHING_FOUND if refutation is None else Decided(refutation, "necessary-conditions")
 
-    kinds = {proof["kind"] for proof in refuted_only_by(decide, name, 3 * count, monkeypatch)}
+    kinds = {proof["kind"] for proof in refuted_only_by(decide, name, seeds, monkeypatch)}
     assert kinds == {"bounds" if "counter" in name else "lost-values"}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("count", [30, pytest.param(400, marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=30, seconds=15, least=100)
 @pytest.mark.parametrize("name", COUNTED)
-def test_no_count_of_a_valid_history_is_accepted_as_a_proof(name, count):
+def test_no_count_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
     counted = 0
-    for history, assumed in valid_histories(name, count):
+    for history, assumed in valid_histories(name, seeds):
         pairs = list(itertools.product([None, *history.invoke], history.invoke))
         if "counter" in name:
             proofs = [{"kind": "bounds", "earlier": earlier, "later": later} for earlier, later in pairs]
@@ -168,4 +167,4 @@ def test_no_count_of_a_valid_history_is_accepted_as_a_proof(name, count):
         for answer in (verify(assumed | proof, history) for proof in proofs):
             assert answer.holds is False, answer
             counted += "Nothing is refuted" in answer.reason
-    assert counted > count / 10
+    assert counted > seeds.count / 10

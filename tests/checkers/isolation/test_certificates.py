@@ -97,8 +97,7 @@ def test_every_certificate_holds(model):
     assert min(told[True], told[False]) >= 3, told
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(3600)
+@pytest.mark.seeds(seconds=60)
 @pytest.mark.parametrize("model", HISTORIES)
-def test_so_do_those_of_many_more_histories(model, scaled):
-    compare(model, range(30, 30 + scaled(20_000)))
+def test_so_do_those_of_new_histories(model, seeds):
+    compare(model, seeds)

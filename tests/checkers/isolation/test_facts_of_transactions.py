@@ -185,11 +185,11 @@ def sentences_about(lines, model):
             yield from (violation.summary, *violation.evidence["explanation"])
 
 
-@pytest.mark.parametrize("count", [400, pytest.param(5_000, marks=pytest.mark.nightly)])
-def test_each_fact_about_transactions_is_true_of_the_whole_history(count):
+@pytest.mark.seeds(fixed=400, seconds=45, least=2_000)
+def test_each_fact_about_transactions_is_true_of_the_whole_history(seeds):
     met, false = Counter(), {}
-    for model in (ListAppend, RwRegister):
-        for seed in range(count):
+    for seed in seeds:
+        for model in (ListAppend, RwRegister):
             lines = lines_of(seed, lists=model is ListAppend)
             file = transactions_of(lines)
             for sentence in set(sentences_about(lines, model)):

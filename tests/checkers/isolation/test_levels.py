@@ -5,8 +5,6 @@ from every_level import compare
 from small_transactions import with_unread_writes
 
 HISTORIES = 150
-NIGHTLY, PARTS = 1_000_000, 32
-"""Histories of the nightly test, half of them on lists, and the parts in which workers take either half."""
 
 
 @pytest.mark.parametrize("lists", [False, True])
@@ -28,10 +26,7 @@ def test_so_it_is_where_no_read_shows_the_order_of_some_writes(lists):
     compare(range(HISTORIES), lists=lists, draw=with_unread_writes)
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(14400)
+@pytest.mark.seeds(seconds=360)
 @pytest.mark.parametrize("lists", [False, True])
-@pytest.mark.parametrize("part", range(PARTS))
-def test_every_level_of_a_million_histories_is_decided_as_by_trying_every_order(part, lists, scaled):
-    each = scaled(NIGHTLY / 2 / PARTS)
-    compare(range(HISTORIES + part * each, HISTORIES + (part + 1) * each), lists=lists, least=0)
+def test_so_it_is_on_new_histories(lists, seeds):
+    compare(seeds, lists=lists)

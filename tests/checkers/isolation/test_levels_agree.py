@@ -32,17 +32,13 @@ def disagreements(lines, model):
             yield f"{level} says that {named[1]} holds"
 
 
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 1500), marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=15, seconds=45)
 @pytest.mark.parametrize("kind", KINDS)
 def test_verdicts_at_different_levels_agree(kind, seeds):
-    found = []
     for seed in seeds:
         lines = lines_of(seed, lists=kind == "lists")
         lines = with_versions(lines, seed) if kind == "versions" else lines
-        found += [
-            (seed, each) for each in disagreements(lines, ListAppend if kind == "lists" else RwRegister)
-        ]
-    assert found == []
+        assert list(disagreements(lines, ListAppend if kind == "lists" else RwRegister)) == [], seed
 
 
 def test_a_write_that_overwrites_a_version_it_did_not_read_is_no_write_cycle():

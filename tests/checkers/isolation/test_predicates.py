@@ -83,17 +83,10 @@ def test_each_anomaly_of_the_textbooks_has_its_name_and_breaks_the_levels_that_f
         assert verdict.certificate is None or splitbrain.verify(verdict.certificate, lines).holds is True
 
 
-@pytest.mark.parametrize(
-    "count",
-    [
-        25,
-        pytest.param(250, marks=pytest.mark.slow),
-        pytest.param(10_000, marks=[pytest.mark.nightly, pytest.mark.timeout(3600)]),
-    ],
-)
-def test_verdicts_names_and_certificates_agree_with_brute_force(count, scaled):
+def compare(seeds):
+    """Hold verdicts, names and certificates to brute force."""
     names, verdicts, databases = Counter(), Counter(), list(oracle.DATABASES)
-    for seed in range(scaled(count)):
+    for seed in seeds:
         random = Random(seed)
         database = random.choice(databases)
         lines = oracle.draw("", random, database)
@@ -123,8 +116,24 @@ def test_verdicts_names_and_certificates_agree_with_brute_force(count, scaled):
                 assert verify({**weak.certificate, "consistency": level}, history).holds is False, told
     print(names, verdicts)  # noqa: T201 - the counts of a sweep, shown with -s
     assert min(verdicts[True], verdicts[False]) > verdicts.total() / 20
-    # A long fork is too rare to be drawn.
-    assert scaled(count) < 10_000 or TEXTBOOK.keys() - names.keys() <= {"G-nonadjacent"}
+
+
+def test_verdicts_names_and_certificates_agree_with_brute_force():
+    compare(range(25))
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(fixed=250, seconds=90)
+def test_so_they_do_on_many_histories(seeds):
+    compare(seeds)
+
+
+@pytest.mark.nightly
+def test_the_histories_that_are_drawn_have_each_anomaly():
+    drawn = (Random(seed) for seed in range(10_000))
+    lines = (oracle.draw("", random, random.choice(list(oracle.DATABASES))) for random in drawn)
+    names = {named(build_history(each, keyed="no")) for each in lines}
+    assert TEXTBOOK.keys() - names <= {"G-nonadjacent"}  # a long fork is too rare to be drawn
 
 
 def test_an_update_that_skips_a_row_which_is_deleted_and_inserted_again_is_no_intermediate_read():

@@ -101,10 +101,9 @@ def test_every_verdict_is_that_of_trying_every_order_and_its_certificate_holds()
     ), told
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(3600)
-def test_so_are_those_of_100_000_histories(scaled):
-    compare(range(400, 400 + scaled(100_000)))
+@pytest.mark.seeds(seconds=60)
+def test_so_are_those_of_new_histories(seeds):
+    compare(seeds)
 
 
 def with_stale_reads(seed, count):

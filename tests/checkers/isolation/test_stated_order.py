@@ -72,12 +72,12 @@ def test_nothing_can_be_assumed_of_lists():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("count", [100, pytest.param(20_000, marks=pytest.mark.nightly)])
+@pytest.mark.seeds(fixed=100, seconds=90, least=300)
 @pytest.mark.parametrize(
     ("assume", "versions"), [("sequential-keys", False), ("linearizable-keys", False), (None, True)]
 )
-def test_every_level_agrees_with_the_oracle(assume, versions, count, scaled):
-    compare(range(scaled(count, least=100)), lists=False, assume=assume, versions=versions, least=5)
+def test_every_level_agrees_with_the_oracle(assume, versions, seeds):
+    compare(seeds, lists=False, assume=assume, versions=versions, least=5)
 
 
 def test_a_search_that_ignores_versions_passes_no_history_that_has_them():

@@ -37,13 +37,8 @@ ORACLES = {
     model: oracle for oracle in (import_module(file.stem) for file in FILES) for model in oracle.MODELS
 }
 MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
-NIGHTLY = 20_000
 NAMED_BY_SYSTEMS = {"jobs": ("jobs",), "requests": ("exactly-once",), "timestamps": ("timestamps",)}
 """The properties of the workloads that leave it to the system to ask for them."""
-COUNTS = [
-    pytest.param(800, marks=pytest.mark.slow),
-    pytest.param(NIGHTLY, marks=[pytest.mark.nightly, pytest.mark.timeout(3600)]),
-]
 LIMIT = {"timeout": 10, "clock": time.process_time}
 """Eight timed-out writes of etcd without revisions have 100,000 orders. Few histories may be that hard."""
 
@@ -118,10 +113,11 @@ def compare(model, seeds):
     return counts
 
 
-@pytest.mark.parametrize("count", COUNTS)
+@pytest.mark.slow
+@pytest.mark.seeds(fixed=800, seconds=150)
 @pytest.mark.parametrize("model", ORACLES)
-def test_the_checker_and_the_verifier_agree_with_the_oracle(model, count, scaled):
-    print(compare(model, range(scaled(count, least=800))))  # noqa: T201 - the counts, shown with -s
+def test_the_checker_and_the_verifier_agree_with_the_oracle(model, seeds):
+    print(compare(model, seeds))  # noqa: T201 - the counts, shown with -s
 
 
 def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
@@ -130,16 +126,16 @@ def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
     assert (result.valid, result.method) == (True, "revisions")
 
 
-@pytest.mark.parametrize("count", COUNTS)
+@pytest.mark.slow
+@pytest.mark.seeds(fixed=800, seconds=60)
 @pytest.mark.parametrize("name", properties.ORACLES)
-def test_a_property_and_the_verifier_agree_with_the_oracle(name, count, scaled):
-    count = scaled(count)
+def test_a_property_and_the_verifier_agree_with_the_oracle(name, seeds):
     (draw, allows), promise, counts = (
         properties.ORACLES[name],
         registry.find("promises", name).value(),
         Counter(),
     )
-    for seed in range(count):
+    for seed in seeds:
         lines, noted = draw(Random(f"{name} {seed}"))
         history, notes = build_history(lines, keyed="no"), {}
         for moment, (node, kind, fields, again) in enumerate(noted):
@@ -158,4 +154,4 @@ def test_a_property_and_the_verifier_agree_with_the_oracle(name, count, scaled):
             )
             assert verify_notes(kept, notes, history, epoch=properties.EPOCH).holds is truth, told
         counts[result.valid] += 1
-    assert min(counts[True], counts[False]) > count / 20, counts
+    assert min(counts[True], counts[False]) > seeds.count / 20, counts

@@ -3,9 +3,9 @@
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.sweep.trials.rivals import is_blocked
 from splitbrain.sweep.grid import Result
 from splitbrain.sweep.trials.log import Message, TrialRecord
+from splitbrain.sweep.trials.rivals import is_blocked
 from splitbrain.systems.contract import SECOND
 
 USUAL = ("POST /order", "SET guard:?", "INCR count:?")

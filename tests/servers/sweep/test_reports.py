@@ -7,9 +7,9 @@ import pytest
 
 from splitbrain.faults.trials import Call, Trial
 from splitbrain.plugins.libraries import library_versions
-from splitbrain.sweep.report.trial_logs import lines_of_trial
 from splitbrain.sweep.report.race import brief, race_of, render_race, shorten_step
 from splitbrain.sweep.report.summary import render_sweep
+from splitbrain.sweep.report.trial_logs import lines_of_trial
 from splitbrain.sweep.trials.log import TrialRecord
 
 COLUMNS = ", ".join(f'"shop_order"."{name}"' for name in ("id", "state", "total", "created", "customer"))

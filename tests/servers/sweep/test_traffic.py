@@ -11,10 +11,10 @@ import pytest
 from splitbrain.errors import UsageError
 from splitbrain.faults.trials import Call, MessageFault, MessagePoint, Trial
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.sweep.trials.idle import Polling
-from splitbrain.sweep.trials.traffic import Traffic
 from splitbrain.sweep.declared import read_declared
+from splitbrain.sweep.trials.idle import Polling
 from splitbrain.sweep.trials.log import TrialLog, TrialRecord
+from splitbrain.sweep.trials.traffic import Traffic
 
 TOY = f"{Path(__file__).parents[1]}/toy.py:Toy"
 NIL = b"*-1\r\n"

@@ -9,8 +9,8 @@ from collections import Counter
 from itertools import count
 from pathlib import Path
 
-from splitbrain.sweep.trials.traffic import Traffic
 from splitbrain.sweep.trials.log import TrialLog, TrialRecord
+from splitbrain.sweep.trials.traffic import Traffic
 
 from .test_traffic import resp
 

@@ -53,12 +53,11 @@ def test_measuring_coverage_leaves_a_service_as_it_is():
     assert measure(case, space.resolve(case))[0].lines == simulate(case, space.resolve(case)).lines
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(1800)
+@pytest.mark.seeds(seconds=90, step=5)
 @pytest.mark.parametrize("style", [*QUICK, *SLOW])
-def test_a_search_finds_nothing_in_a_correct_service(style, scaled):
-    seeds = scaled(100, least=5)
-    assert search(f"{STYLES}:{style}", seeds=seeds).outcomes["ok"] > 10 * seeds
+def test_a_search_finds_nothing_in_a_correct_service(style, seeds):
+    for first in seeds:
+        assert search(f"{STYLES}:{style}", seeds=range(first, first + 5)).outcomes["ok"] > 50
 
 
 @pytest.mark.slow

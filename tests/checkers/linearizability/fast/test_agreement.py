@@ -53,11 +53,10 @@ def test_each_algorithm_agrees_with_brute_force_where_it_answers(drawn, model):
     assert silent < (225 if "mutex" in model else 10)
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(3600)
+@pytest.mark.seeds(seconds=120)
 @pytest.mark.parametrize("model", MODELS)
-def test_each_algorithm_agrees_with_brute_force_on_a_million_histories(drawn, model, scaled):
-    for seed in range(1_000_000, 1_000_000 + scaled(1_000_000)):
+def test_each_algorithm_agrees_with_brute_force_on_new_histories(drawn, model, seeds):
+    for seed in seeds:
         _judge(drawn, model, seed)
 
 

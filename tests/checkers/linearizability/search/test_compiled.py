@@ -126,12 +126,9 @@ def test_both_agree_with_brute_force_and_refute_where_the_plain_walk_does(small,
     assert refuted > 50
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(3600)
-@pytest.mark.parametrize("part", range(20))
-def test_both_agree_with_brute_force_on_very_many_histories(small, part, scaled):
-    first = 100_000 + part * 50_000
-    for seed in range(first, first + scaled(50_000)):
+@pytest.mark.seeds(seconds=60)
+def test_both_agree_with_brute_force_on_new_histories(small, seeds):
+    for seed in seeds:
         model, lines = _draw(small, seed)
         _agrees(small, run.decide, model, lines)
         _agrees(small, depth_first.decide, model, lines)

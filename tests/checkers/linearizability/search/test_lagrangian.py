@@ -56,10 +56,9 @@ def test_prices_agree_with_brute_force_where_crashed_calls_are_scarce(small):
     assert rules["supply"] > 50
 
 
-@pytest.mark.nightly
-@pytest.mark.timeout(1800)
-def test_prices_agree_with_brute_force_on_many_more_histories(small, scaled):
-    _agrees(small, range(10_000, 10_000 + scaled(190_000)))
+@pytest.mark.seeds(seconds=60)
+def test_prices_agree_with_brute_force_on_new_histories(small, seeds):
+    _agrees(small, seeds)
 
 
 @pytest.mark.parametrize("profile", range(10))

@@ -19,9 +19,10 @@ PROGRAMS = (
     twin_adapters.Jobs,
     twin_adapters.Tickets,
 )
-MIN_TWINS, MOST_UNKNOWN = 60, 6
-MOST_SECONDS = 3000
-"""A sweep that needs longer counts as UNKNOWN. Most take two minutes, and slow operations far more."""
+MIN_TWINS, MOST_UNKNOWN = 60, 1
+"""Of the twins of one night, so many may end as UNKNOWN before their time is over."""
+DRAWN_SECONDS, MOST_SECONDS = 420, 3000
+"""The time of a drawn twin, and of one that must get a verdict. Most take two minutes, some far more."""
 SEED, SHARE_DISGUISED = 1, 0.5
 """A twin has a disguise of each group with this probability."""
 SLOW_GROUPS, SHARE_SLOWED = ("latency", "guard", "start", "cache"), 0.15
@@ -62,19 +63,19 @@ def drawn():
     return twins
 
 
-def sweep(twin, folder):
+def sweep(twin, folder, seconds=MOST_SECONDS):
     kit, system = kit_with(twin.disguises), f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
     role = "worker" if "worker" in twin.program.nodes else "app"
     done = splitbrain(
         *("explore", system, "--sweep", "--fail-fast", "--json", "--faults", twin.program.shown_by),
         *kit.flags,
         *("--nodes", f"{role}={kit.nodes}", "--setting", f"bug={json.dumps(twin.has_bug)}"),
-        *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time", str(MOST_SECONDS)),
+        *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time", str(seconds)),
         folder=folder,
     )
     (folder / "verdict.json").write_text(done.stdout)
     verdict = json.loads(done.stdout)
-    assert verdict.get("grid") or verdict.get("seconds", 0) >= MOST_SECONDS, verdict
+    assert verdict.get("grid") or verdict.get("seconds", 0) >= seconds, verdict
     return verdict
 
 
@@ -82,7 +83,7 @@ def sweep(twin, folder):
 def unknown(request, tmp_path_factory):
     """A folder with a file for each twin whose verdict was UNKNOWN.
 
-    A part of the night has too few twins to reach the bound, so all parts share the night's folder.
+    Workers share it, and so does a night that is resumed.
     """
     record = request.config.getoption("--record-passed")
     folder = (record.parent if record else tmp_path_factory.getbasetemp()) / "unknown-twins"
@@ -93,13 +94,12 @@ def unknown(request, tmp_path_factory):
 @pytest.mark.nightly
 @pytest.mark.parametrize("twin", drawn(), ids=str)
 def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
-    verdict = sweep(twin, tmp_path)
-    if verdict["valid"] == "unknown":
+    verdict = sweep(twin, tmp_path, DRAWN_SECONDS)
+    assert verdict["valid"] is not twin.has_bug, verdict["reason"]
+    if verdict["valid"] == "unknown" and verdict["seconds"] < DRAWN_SECONDS:
         (unknown / str(twin)).write_text(verdict["reason"])
         reasons = {file.name: file.read_text() for file in unknown.iterdir()}
         assert len(reasons) <= MOST_UNKNOWN, reasons
-    else:
-        assert verdict["valid"] is not twin.has_bug, verdict["reason"]
 
 
 @pytest.mark.nightly

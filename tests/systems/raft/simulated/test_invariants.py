@@ -100,11 +100,10 @@ def test_a_follower_catches_up_by_snapshot_while_the_leader_goes_on_compacting(m
     assert states == [states[0]] * 5
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("hundred", range(1, 6))
-def test_hundreds_of_seeds_break_no_invariant(make_cluster, hundred, scaled):
+@pytest.mark.seeds(seconds=60)
+def test_new_seeds_break_no_invariant(make_cluster, seeds):
     """Figure 3, over more schedules."""
-    for seed in range(100 * hundred, 100 * hundred + scaled(100)):
+    for seed in seeds:
         torment(make_cluster, seed)
 
 
