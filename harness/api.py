@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import inspect
+from contextlib import nullcontext
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Unpack
 
+from . import parts
 from .backends.capabilities import is_simulated
 from .backends.netns.network import as_root
 from .errors import UsageError
@@ -15,13 +17,13 @@ from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .runner.prepare import Prepared, prepare, prepare_again
 from .runner.run import execute
-from .running.endpoints import secrets_forgotten
 from .simulation.stored_run import execute_simulated
 from .spec.keywords import run_options
 from .spec.members import as_typed
 from .spec.options import RunKeywords as RunKeywords  # noqa: PLC0414, TC001  it was released here
 from .store.directory import RunDirectory
 from .support.child_process import call_in_child
+from .support.server_settings import names_running_system
 
 if TYPE_CHECKING:
     import os
@@ -53,7 +55,7 @@ def run(
     """
     name = system if isinstance(system, str) else _reference(system)
     asked = run_options(name, options, others=("store", "fail_fast"))
-    with secrets_forgotten():
+    with parts.secrets_forgotten() if names_running_system(asked.settings) else nullcontext():
         verdict, _ = execute_run(prepare(asked), Path(store), fail_fast=fail_fast)
     return verdict
 

@@ -37,9 +37,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         gc.set_threshold(GC_THRESHOLD)
     elif arguments is None:
         if any("://" in word for word in words):
-            from .running.endpoints import hide_passwords  # noqa: PLC0415  few commands have a URL
+            from . import parts  # noqa: PLC0415  few commands have a URL
 
-            hide_passwords()
+            parts.hide_passwords()
         from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
 
         allow_restart()
@@ -56,9 +56,9 @@ def _tell_of_leftovers() -> None:
     """Say what a run against a running system has left when it was killed. That may be a fault."""
     with contextlib.suppress(OSError, RuntimeError, ImportError):
         if any(undo_folder().iterdir()):
-            from .running.undo import notices  # noqa: PLC0415  there are seldom any
+            from . import parts  # noqa: PLC0415  there are seldom any
 
-            for notice in notices():
+            for notice in parts.notices():
                 print(f"splitbrain: {notice}", file=sys.stderr)  # noqa: T201  before any command
 
 

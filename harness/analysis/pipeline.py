@@ -270,7 +270,7 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
             f"To use other options, check {path / 'history.jsonl'}."
         )
     if is_sql_witness(path):
-        from ..sql.witnesses import check_witness  # noqa: PLC0415  as above
+        from .. import parts  # noqa: PLC0415  as above
 
-        return check_witness(RunDirectory(path))
+        return parts.check_witness(RunDirectory(path))
     return judge(RunDirectory(path), timeout=options.timeout, max_memory_mb=options.max_memory)

@@ -8,8 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..errors import UsageError
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+
+    from splitbrain.systems.system import System
 
 LOCAL, NETNS, SSH, SIM = "local", "netns", "ssh", "sim"
 BACKENDS = (LOCAL, NETNS, SSH, SIM)
@@ -69,6 +73,11 @@ SUPERVISED = "supervised"
 UNDESCRIBED = "undescribed"
 """It states no fault model, and its nodes rely on being named n0, n1 and so on."""
 
+MAELSTROM = "maelstrom"
+"""A workload of Maelstrom, which brings its own client."""
+CONVERGES = "converges"
+"""A workload that ends with a read of every node, when all have to agree."""
+
 
 def has(backend: str, trait: str) -> bool:
     """Return whether a backend has a trait. One that is unknown has none."""
@@ -92,6 +101,20 @@ def can(system: type, capability: str) -> bool:
 
 def any_can(nodes: Iterable[type], capability: str) -> bool:
     return any(can(node, capability) for node in nodes)
+
+
+def is_adapter(system: type) -> bool:
+    """Return whether a system is an adapter of real servers, a subclass of `Servers`."""
+    return can(system, OWN_CLIENT)
+
+
+def check_simulable(system: type[System]) -> None:
+    """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
+    if not can(system, STEPS):
+        raise UsageError(
+            f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
+            "`splitbrain explore` on real processes."
+        )
 
 
 def usual_backend(system: type) -> str:

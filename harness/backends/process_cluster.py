@@ -18,14 +18,13 @@ from typing import TYPE_CHECKING, Any, Self
 from splitbrain.systems.contract import SECOND, Member, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
 
+from .. import parts
 from ..agent import exits
 from ..agent.devices import IDLE_TIME
 from ..agent.launch import START_SECONDS, Launch
 from ..agent.network.strikes import dated
 from ..agent.time_limits import stretched
 from ..errors import HarnessError, UndecidedError, UsageError
-from ..idle.restarts import needs_true_time
-from ..idle.skipper import Skipper
 from .base import CLIENTS, Action, ClearLinks, LinkCounters, Probe, SetLinks
 from .client_connections import NodeClients
 from .events import (
@@ -119,7 +118,7 @@ class ProcessCluster:
             for node, launch in self.launches.items()
         }
         self.skippable = skippable
-        self.skipper = Skipper(self.launches) if skippable else None
+        self.skipper = parts.Skipper(self.launches) if skippable else None
         self.skips: list[Skip] = []
         self.programs: list[ServerProgram] = []
         self._setup, self.needs = setup, sorted({*needs, IDLE_TIME} if skippable else needs)
@@ -258,18 +257,6 @@ class ProcessCluster:
     def now(self) -> int:
         """Return nanoseconds since `open` returned, as the nodes count them: with what was skipped."""
         return self.clock() - self.origin + (0 if self.skipper is None else self.skipper.skipped)
-
-    def skip_idle(self, until: int, true_time: int) -> int:
-        """Skip idle time up to `until`, for some true time or until an event. Return how much was skipped."""
-        skipper, give_up = self.skipper, self.clock() + true_time
-        assert skipper is not None
-        before = skipper.skipped
-        while self.now() < until and self.clock() < give_up and not (self.events or skipper.obstacle):
-            if any(needs_true_time(record, self.now()) for record in self.records.values()):
-                break
-            skipper.skip(self.origin + until, give_up - self.clock(), lambda: self.selector.select(0))
-            self.turn(0)
-        return skipper.skipped - before
 
     def poll(self, until: int) -> list[BackendEvent]:
         """Wait until something happened or `now() >= until`, and return what happened, in order.

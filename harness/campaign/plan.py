@@ -47,10 +47,10 @@ from ..plugins.source_files import is_path
 from ..runner.prepare import RunOptions, find_promises, named_bugs, prepare
 from ..running.endpoints import refuse_secrets
 from ..search.generate.space import Limits, open_space
-from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import as_typed
 from ..spec.options import OPTIONS, flag_of, with_settings
 from ..support.durations import seconds_in
+from ..support.server_settings import SKIP_IDLE
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate

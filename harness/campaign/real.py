@@ -17,10 +17,9 @@ from ..runner.prepare import RunOptions, prepare
 from ..search.real.generate import case_of
 from ..search.real.runs import write_plan
 from ..search.real.space import open_space
-from ..servers.builds import names_running_system
-from ..servers.skip_idle import skip_idle_seconds
 from ..spec.options import run_words
 from ..store.run_journals import FAILED, Run
+from ..support.server_settings import names_running_system, skip_idle_seconds
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
 

@@ -20,11 +20,12 @@ from ..plugins.allowed_code import code_files
 from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, named_plan, prepare
-from ..servers.builds import AT, IMAGE, PROGRAM, asked_builds
+from ..servers.builds import asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image
 from ..servers.roles import compose_files
 from ..simulation.programs import are_in_python, programs_of
+from ..support.server_settings import AT, IMAGE, PROGRAM
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

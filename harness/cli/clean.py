@@ -21,8 +21,8 @@ from ..running.settings import endpoints_of, pinned
 from ..running.undo import UndoRecord, undo_records
 from ..running.urls import endpoints_in
 from ..servers.adapter import Servers
-from ..servers.builds import ACCEPT, AT
 from ..sql.leftovers import drop_tables_of
+from ..support.server_settings import ACCEPT, AT
 from .options import accept_option, emit, json_option, leftover_option
 
 HERE = "--this-environment"

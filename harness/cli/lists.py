@@ -10,9 +10,9 @@ import click
 from ..backends.capabilities import BACKENDS, SIM, STEPS, backends_with, can
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable, parameters
-from ..faults.lookup import faults_of_servers
 from ..plugins import registry
 from ..report.text import render_paragraph, render_table
+from ..servers.faults.lookup import faults_of_servers
 from .options import emit, json_option
 
 if TYPE_CHECKING:

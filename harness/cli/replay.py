@@ -25,12 +25,12 @@ from ..report.spacetime.diagram import render_lamport
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare_again
 from ..search.reproduce_run import real_case, search, violated
-from ..servers.skip_idle import TRUE_TIME
 from ..shrink.shrinker import processors, shrink
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
 from ..store.recognise import SQL_SCRIPT, is_sql_witness
+from ..support.server_settings import TRUE_TIME
 from .help import OptionsByTopic
 from .options import (
     PATH,

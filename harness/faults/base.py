@@ -100,6 +100,8 @@ class Fault(ABC):
     """Whether random schedules let other faults overlap it: one that stops its nodes may hide it."""
     is_slow_to_begin: ClassVar[bool] = False
     """Whether its injection may take long, so that its time counts from the end of that."""
+    is_maintenance: ClassVar[bool] = False
+    """Whether it is a task of an operator, such as a compaction, which goes on beside other faults."""
     asks: ClassVar[tuple[str, ...]] = ()
     """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None

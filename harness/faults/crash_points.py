@@ -19,8 +19,8 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from .. import parts
 from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
-from ..servers.faults.administration import Maintenance
 from .kinds.disk import DiskError
 from .kinds.process import Blackout, Kill, PowerCut
 from .occurrence import Occurrence, Phase
@@ -43,8 +43,6 @@ MIN_STRIKE_FRACTION = 0.04
 DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
 """The `for` of a generated series: how long a node stays down, or runs on after a disk error."""
 SERIES_GAP_SECONDS = 0.2
-TASK_SECONDS = 0.25
-"""How often maintenance is repeated during a series."""
 
 
 def aim_at_crash_points(
@@ -59,7 +57,7 @@ def aim_at_crash_points(
     """
     used = [faults[entry.fault] for entry in plan.faults]
     names = dict.fromkeys(entry.fault for entry in plan.faults)
-    tasks = [name for name in names if isinstance(faults[name], Maintenance)]
+    tasks = [name for name in names if faults[name].is_maintenance]
     needs_disk = any(isinstance(fault, PowerCut) or {"disks", "full-disk"} & {*fault.asks} for fault in used)
     if not needs_disk and not (tasks and may_mount):
         return plan
@@ -89,17 +87,8 @@ def aim_at_crash_points(
             beside = PlannedFault(
                 f"{task}-during-{entry.id}", task, round(until - entry.instant, 3), entry.at
             )
-            with_series.append(throughout(beside, faults[task]))
+            with_series.append(parts.throughout(beside, faults[task]))
     return replace(plan, faults=tuple(with_series))
-
-
-def throughout(entry: PlannedFault, task: Fault) -> PlannedFault:
-    """Return a maintenance task that is repeated on all nodes, so that any strike may meet it."""
-    assert isinstance(task, Maintenance)
-    everywhere = f"all of {task.role}" if task.role else "all"
-    return replace(
-        entry, target=None if task.task.on_leader else everywhere, parameters={"every": TASK_SECONDS}
-    )
 
 
 def _overlaps(entry: PlannedFault, plan: Plan) -> bool:

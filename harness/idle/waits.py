@@ -13,7 +13,7 @@ from splitbrain.systems.contract import SECOND
 from ..backends.events import Skip
 from ..faults.occurrence import Phase
 from ..runner.loop import NEVER, Phases
-from .restarts import late_from
+from .restarts import late_from, needs_true_time
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -109,7 +109,20 @@ class IdleTime:
         self._progress = None
 
     def _skip(self, until: int) -> None:
-        self._phases.leave_out(self._cluster.skip_idle(until, TURN))
+        """Skip idle time up to `until`, for one turn of true time or until an event."""
+        cluster, skipper = self._cluster, self._skipper
+        assert skipper is not None
+        before, give_up = skipper.skipped, cluster.clock() + TURN
+        while (
+            cluster.now() < until and cluster.clock() < give_up and not (cluster.events or skipper.obstacle)
+        ):
+            if any(needs_true_time(record, cluster.now()) for record in cluster.records.values()):
+                break
+            skipper.skip(
+                cluster.origin + until, give_up - cluster.clock(), lambda: cluster.selector.select(0)
+            )
+            cluster.turn(0)
+        self._phases.leave_out(skipper.skipped - before)
 
     def _end_leg(self) -> None:
         if self._leg is None or self._skipper is None:

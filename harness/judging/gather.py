@@ -16,10 +16,9 @@ from splitbrain.histories.errors import Convention
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT
-from ..backends.capabilities import OWN_CLIENT, can
+from ..backends.capabilities import CONVERGES, OWN_CLIENT, can
 from ..compat.verdicts import was_adapters_mistake
-from ..maelstrom.workloads import Converging
-from ..servers.adapter import ADAPTERS_MISTAKE
+from ..support.server_records import ADAPTERS_MISTAKE
 from .context import entries_at, injection_times
 from .rules.attempts import FOREVER, Attempt, Attempts
 from .rules.facts import Facts
@@ -54,7 +53,7 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     if END in workload.awaited_notes:
         options = {**workload.options, **spec.workload_options}
         claims["job_patience"] = round(options.get("patience", 0) * SECOND)
-    if issubclass(workload, Converging):
+    if can(workload, CONVERGES):
         claims["must_converge"] = resolved.system.served_by(members)
     return claims
 

@@ -23,23 +23,19 @@ from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.systems.contract import SECOND
 
-from ..backends.capabilities import FOREIGN, can
+from .. import parts
+from ..backends.capabilities import FOREIGN, can, is_adapter
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
 from ..faults.base import not_promised
-from ..faults.lookup import beyond_roles
-from ..idle.remarks import remarks_on_idle_time
-from ..maelstrom.measurements import measure_programs, replies
 from ..plugins import registry
 from ..plugins.allowed_code import allowing
-from ..running.remarks import remarks_on_what_is_left, with_endpoints
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import is_quick, settled_at
 from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
-from ..sweep.trials.verdict import context_of_trials, gates_for_trials
 from ..verdict import Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
@@ -116,18 +112,16 @@ def judge(
     if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
         results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
     if spec.endpoints:
-        results = [with_endpoints(result, history, spec.endpoints) for result in results]
+        results = [parts.with_endpoints(result, history, spec.endpoints) for result in results]
     if edited:
         results = [_void(each, edited) for each in results]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
-    measurements = {**measure(history, windows), **measure_programs(history, notes, resolved.workload)}
+    measurements, gates = measure(history, windows), [*judgement.gates]
+    if resolved.uses_maelstrom:
+        measurements |= parts.measure_programs(history, notes, resolved.workload)
+        gates += parts.replies(history, resolved.workload)
     ended = why_cut_short(directory, record, results)
-    gates = [
-        *judgement.gates,
-        *replies(history, resolved.workload),
-        *gates_of_run(directory, record, outcome, results, ended),
-    ]
-    gates = gates_for_trials(gates, spec.plan, directory)
+    gates += gates_of_run(directory, record, outcome, results, ended)
     points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
     strike = last_strike(outcome.faults, violations, history) if outcome.ending else None
@@ -140,6 +134,16 @@ def judge(
         mishaps=outcome.mishaps,
         size=other_size(spec, resolved.system),
     )
+    if spec.plan.trials:
+        gates = parts.gates_for_trials(gates, spec.plan, directory)
+        context |= parts.context_of_trials(spec.plan, directory)
+    beyond_the_claims = not_promised(resolved.system, spec.faults)
+    of_parts: list[str] = []
+    if spec.endpoints:
+        of_parts += parts.remarks_on_what_is_left(outcome)
+    if is_adapter(resolved.system):
+        of_parts += parts.remarks_on_idle_time(spec, outcome, results)
+        beyond_the_claims = beyond_the_claims or parts.beyond_roles(resolved.system, outcome.faults, members)
     return conclude(
         results,
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
@@ -150,8 +154,7 @@ def judge(
             for bound in parse_requirements(record.require)
         ],
         cut_short=ended,
-        not_promised=not_promised(resolved.system, spec.faults)
-        or beyond_roles(resolved.system, outcome.faults, members),
+        not_promised=beyond_the_claims,
         run=str(directory.path),
         model=record.model or None,
         operations=len(history),
@@ -167,8 +170,7 @@ def judge(
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
             *facts.errors,
-            *remarks_on_what_is_left(outcome),
-            *remarks_on_idle_time(spec, outcome, results),
+            *of_parts,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
             *(strike["lost"] if strike else ()),
             *remarks_on_lost_replies(outcome.faults, violations, history),
@@ -178,7 +180,7 @@ def judge(
             *judgement.remarks,
             *remarks_on_errors(history, resolved, gates, violations),
         ],
-        context=context | context_of_trials(spec.plan, directory) | ({"strike": strike} if strike else {}),
+        context=context | ({"strike": strike} if strike else {}),
         trace=outcome.trace,
         replay=shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())]),
     )

@@ -7,6 +7,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from .. import generators as gen
+from ..backends.capabilities import CONVERGES, MAELSTROM
 from ..workloads.base import Workload, at_least
 from ..workloads.keyed import keyed_operations
 from ..workloads.register import SIZES, VOCABULARY, RegisterWorkload
@@ -34,6 +35,7 @@ KEY_OPTIONS = {"key_count": 5, "max_writes_per_key": 16}
 class MaelstromWorkload(Workload):
     """A workload that brings its own client."""
 
+    splitbrain_capabilities: ClassVar[tuple[str, ...]] = (MAELSTROM,)
     client: ClassVar[type[clients.MaelstromClient]]
 
     @classmethod
@@ -118,6 +120,7 @@ class UniqueIds(MaelstromWorkload):
 class Converging(MaelstromWorkload):
     """Updates and reads in equal shares. After `settle` quiet seconds every client reads once more."""
 
+    splitbrain_capabilities = (MAELSTROM, CONVERGES)
     other_functions = (FINAL_READ,)
     options: ClassVar[Mapping[str, Any]] = {"settle": SETTLE_SECONDS}
 

@@ -12,10 +12,10 @@ from ..faults.plan import MOVED, SERVED
 from ..judging.remarks.disk_faults import describe_point
 from ..judging.remarks.node_events import not_covered
 from ..search.real.shrink_run import ShrinkStep, size_of
-from ..servers.disk_model import DISK, SPARE
 from ..shrink.files import CONTROL_RUNS
 from ..spec.members import as_typed
 from ..store.recognise import is_run
+from ..support.server_settings import DISK, SPARE
 from ..support.typed_json import to_json
 from .explore import with_found
 from .text import GAP, plural, printable, shorten, terminal_width, wrap

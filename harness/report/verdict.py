@@ -118,11 +118,11 @@ def _trial(context: Mapping[str, Any] | None, width: int) -> list[list[str]]:
     """Return sections with the fault and the messages of a run's trial, if it had one."""
     if "trial" not in (context or {}):
         return []
-    from ..sweep.report.race import race_of, render_race  # noqa: PLC0415  as above
+    from .. import parts  # noqa: PLC0415  as above
 
-    race = race_of(context)
+    race = parts.race_of(context)
     assert race is not None
-    return [wrap(race.sentence, width), indented(render_race(race, width - len(GAP)))]
+    return [wrap(race.sentence, width), indented(parts.render_race(race, width - len(GAP)))]
 
 
 def joined(sections: Iterable[Sequence[str]]) -> str:

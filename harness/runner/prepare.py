@@ -19,12 +19,14 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import Client
 from splitbrain.systems.system import Bug, System, find_bug
 
+from .. import parts
 from ..backends.capabilities import (
     OWN_CLIENT,
     OWN_FILES,
     REMOTE,
     can,
     has,
+    is_adapter,
     is_always_available,
     usual_backend,
 )
@@ -41,9 +43,6 @@ from ..judging.measurements import parse_requirements
 from ..judging.rules.facts import claims_to_serve
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
-from ..servers.builds import UPGRADE_TO
-from ..servers.checks import check_attributes
-from ..servers.skip_idle import SKIP_IDLE
 from ..spec.members import read_members, read_settings
 from ..spec.options import RunOptions as RunOptions  # noqa: PLC0414, TC001  callers take both from here
 from ..spec.record import read_record
@@ -51,7 +50,7 @@ from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..spec.run_spec import RunSpec, check_limits, places
 from ..spec.workload_options import with_mix
 from ..store.directory import RunDirectory, is_run
-from ..sweep.trials.prepare import fit_for_trials
+from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 
 if TYPE_CHECKING:
@@ -98,7 +97,8 @@ def prepare(options: RunOptions) -> Prepared:
     """
     found = registry.find("systems", options.system)
     system, pinned = with_roles(found.value, options.settings, options.on)
-    check_attributes(system)
+    if is_adapter(system):
+        parts.check_attributes(system)
     bugs = named_bugs(system, options.bugs)
     # A bug's plan exposes it under the bug's own conditions, so a control run uses them too.
     whose = (options.plan or "").partition("bug:")[2]
@@ -158,7 +158,8 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
     check_limits(spec)
     spec = with_project(spec)
     resolved = resolve(spec)
-    spec = fit_for_trials(spec, resolved)
+    if spec.plan.trials:
+        spec = parts.fit_for_trials(spec, resolved)
     spec, programs = source_of_launches(resolved, spec).check()
     _usable(resolved.faults, spec.on, resolved.system)
     with _own(resolved.faults):

@@ -21,10 +21,10 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
+from .. import parts
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
 from ..generators import Liftable, time_limit
-from ..idle.waits import IdleTime
 from ..judging.rules import waiting
 from ..judging.rules.exits import stay_up_time
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
@@ -58,6 +58,21 @@ REST_FACTOR = 10
 HAD_A_VIOLATION = "the run had a violation already"
 
 
+class TrueTime:
+    """Stands in for `IdleTime` in a run without `--skip-idle`, where every wait takes its time."""
+
+    is_skipping = False
+
+    def turn(self, since: int, until: int) -> None:
+        """Skip nothing of a wait."""
+
+    def during_fault(self, plan_ends: int = NEVER) -> None:
+        """Skip nothing of a fault."""
+
+    def stop(self) -> None:
+        """End nothing."""
+
+
 class RealRun:
     """Drives one run. `violation` says what a check of its history has found; the first call starts that."""
 
@@ -74,7 +89,7 @@ class RealRun:
         self.crash: Violation | None = None
         """The first exit that was a violation."""
         self._phases, self._recorder, self._nodes, self._spec = phases, recorder, cluster.records, spec
-        self._idle = IdleTime(phases, cluster)
+        self._idle = parts.IdleTime(phases, cluster) if cluster.skipper else TrueTime()
         self._workload, self._options = workload, workload.settle(spec.workload_options)
         self._violation, self._now = violation, phases.backend.now
         self._ending = Ending()

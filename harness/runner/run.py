@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from splitbrain.histories import Journal
 
+from .. import parts
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
@@ -23,7 +24,6 @@ from ..plugins.revisions import revision_of
 from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
-from ..sweep.trials.driver import TrialDriver
 from ..verdict import Cause
 from .deployment import cluster_for
 from .fact_recorder import FactRecorder
@@ -122,7 +122,7 @@ def _perform(
     """Drive the cluster; return how it went."""
     spec, resolved = prepared.spec, prepared.resolved
     backend = cluster_for(resolved, spec, directory.nodes)
-    trials = TrialDriver(prepared, backend)
+    trials = parts.TrialDriver(prepared, backend) if spec.plan.trials else None
     history = Journal(directory.history)
     faults = Journal(directory.faults)
     stack = contextlib.ExitStack()
@@ -147,7 +147,10 @@ def _perform(
 
         backend.on_note = take_note
         interpreter = interpreter_for(
-            spec, resolved, paced_operations(spec, workload), trials.recording(recorder)
+            spec,
+            resolved,
+            paced_operations(spec, workload),
+            trials.recording(recorder) if trials else recorder,
         )
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work
         nemesis = nemesis_for(
@@ -162,7 +165,8 @@ def _perform(
             fail_fast=False,
         )
         run = RealRun(phases, recorder, backend, spec, workload, violation=lambda: live_check().violation())
-        trials.drive(phases, workload)
+        if trials:
+            trials.drive(phases, workload)
         ending = run.drive()
         course, stopped = phases.course(), found()
         nodes = deepcopy(tuple(backend.records.values()))  # before the tear-down ends them
@@ -178,14 +182,15 @@ def _perform(
         backend.close()
         history.close()
         faults.close()
-    trials.write(directory)
+    if trials:
+        trials.write(directory)
     of_exits = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
     return Outcome(
         ended=course.ended,
         interrupted=course.interrupted,
         lost=course.lost,
         stopped=stopped,
-        faults=(*nemesis.status.records, *trials.faults),
+        faults=(*nemesis.status.records, *(trials.faults if trials else ())),
         nodes=nodes,
         skips=tuple(backend.skips),
         not_skipped=backend.skipper.obstacle if backend.skipper else "",

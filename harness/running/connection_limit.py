@@ -11,8 +11,9 @@ from contextlib import contextmanager
 from threading import Lock
 from typing import TYPE_CHECKING
 
-from ..servers.adapter import AT_CONNECTION_LIMIT, Failed
+from ..servers.adapter import Failed
 from ..servers.sessions import BACKOFF_SECONDS
+from ..support.server_records import AT_CONNECTION_LIMIT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -50,6 +50,7 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
     from ..judging.rules.attempts import Attempt
     from ..judging.rules.facts import Facts
+    from ..verdict import Gate
 
 NOT_SEEN = (
     "Not seen, since the system was already running: its crashes, its logs, and the single nodes behind an "
@@ -128,6 +129,14 @@ def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
     return replace(
         check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.NOT_DECIDED
     )
+
+
+def remarks_on_limits(facts: Facts, checks: Sequence[CheckResult], gates: Sequence[Gate]) -> Iterator[str]:
+    """Say what can't be seen of a running system, and how to give it more time if it was late."""
+    yield NOT_SEEN
+    was_late = any(gate.gate.startswith("served-") and not gate.held for gate in gates)
+    if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):
+        yield MORE_TIME.format(facts.system.recovery)
 
 
 # One fault.

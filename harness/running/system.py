@@ -9,8 +9,8 @@ from ..backends.capabilities import FOREIGN, LOCAL, OWN_CLIENT, RUNNING_SYSTEM
 from ..errors import UsageError
 from ..plugins.source_files import is_ours
 from ..servers.adapter import Servers
-from ..servers.builds import CHECK, LOAD
 from ..servers.roles import ServerRole, clients_role, roles_of
+from ..support.server_settings import CHECK, LOAD
 from .settings import commands_of, endpoints_of, recovery_of
 
 if TYPE_CHECKING:

@@ -16,12 +16,11 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..backends.capabilities import is_simulated
+from ..backends.capabilities import check_simulable, is_simulated
 from ..backends.sim.environment import USUAL, Disk, Environment, Network
 from ..errors import UsageError
 from ..replay.neighbours import near
 from ..replay.replay import check_case
-from ..servers.checks import check_simulable
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
 from ..spec.record import read_record

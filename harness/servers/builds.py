@@ -17,48 +17,23 @@ from ..agent.servers.container import CAPABILITIES
 from ..errors import UsageError
 from ..plugins.allowed_code import admit_build, remember_build
 from ..plugins.source_files import source_of
+from ..support.server_settings import (
+    BUILD_SETTINGS,
+    COMPOSE,
+    IMAGE,
+    PROGRAM,
+    PROJECT_OPTIONS,
+    UPGRADE_TO,
+    is_build_setting,
+    only_for_projects,
+)
 from .images import TOOLS, Image, check_tools
 from .roles import compose_files, roles_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
     from .adapter import ServerNode, Servers
-
-IMAGE, PROGRAM, UPGRADE_TO = BUILD_SETTINGS = "server.image", "server.program", "server.upgrade_to"
-COMPOSE = "server.compose"
-"""The ID of a resolved compose project, which has the images of its services."""
-LOAD, CHECK, WITHOUT = PROJECT_OPTIONS = "server.load", "server.check", "server.without"
-AT, COMMANDS = "server.at", "server.commands"
-"""The endpoints of a running system, with blanks between them, and its faults."""
-ACCEPT, RECOVERY = "server.accept", "server.recovery"
-"""The hazards that its owner accepts, with commas between them, and the seconds that it has to recover."""
-STEPS_OF_A_FAULT = ("begin", "end", "probe")
-"""`server.STEP.NAME` is one command of the fault NAME, as it was typed."""
-
-
-def names_running_system(settings: Iterable[str]) -> bool:
-    """Return whether some settings, as they are typed, name a running system."""
-    return any(word.partition("=")[0] == AT for word in settings)
-
-
-def is_running_system_setting(name: str) -> bool:
-    """Return whether a setting is about a running system (`running/settings.py`)."""
-    of_faults = tuple(f"server.{step}." for step in STEPS_OF_A_FAULT)
-    return name in (AT, COMMANDS, ACCEPT, RECOVERY) or name.startswith(of_faults)
-
-
-def only_for_projects(setting: str, system: str) -> UsageError:
-    """Return the error for one of the `PROJECT_OPTIONS` with another kind of system."""
-    with_at = "" if setting == WITHOUT else "; a running system takes it with --at"
-    return UsageError(
-        f"{setting.replace('server.', '--')} is for a compose file, and {system} is none{with_at}."
-    )
-
-
-def is_build_setting(name: str) -> bool:
-    """Return whether a setting chooses a build. `server.image.ROLE` is for a role with its own image."""
-    return name in (*BUILD_SETTINGS, COMPOSE, *PROJECT_OPTIONS) or name.startswith(f"{IMAGE}.")
 
 
 def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Path | Image]:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING, Any
 
-from ..backends.capabilities import NAMESPACES, STEPS, can, has, is_simulated
+from ..backends.capabilities import NAMESPACES, check_simulable, has, is_simulated
 from ..errors import UsageError, meant
 from ..plugins.source_files import is_ours, source_of
 from .adapter import Servers
@@ -28,7 +28,6 @@ from .roles import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from splitbrain.systems.system import System
 
 SIGNATURES = {
     "start": "node",
@@ -103,13 +102,12 @@ ONLY_OF_A_ROLE = ("after", "restart", "once", "stop_signal", "stop_grace")
 
 
 def check_attributes(system: type) -> None:
-    """Check the class attributes of an adapter. Other systems pass.
+    """Check the class attributes of an adapter.
 
     Raises:
         UsageError: one is missing or of the wrong kind; the message names the file and line of the class.
     """
-    if not issubclass(system, Servers):
-        return
+    assert issubclass(system, Servers)
     where = f"{system.__name__} ({_place(system)})"
     for name in FORMS:
         # An adapter may have had a method `image` before that name got a meaning.
@@ -240,15 +238,6 @@ def _place(value: Any) -> str:
         return f"{source_of(value)}, line {inspect.getsourcelines(value)[1]}"
     except (OSError, TypeError, SyntaxError):  # the last: its file is TOML
         return source_of(value)
-
-
-def check_simulable(system: type[System]) -> None:
-    """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
-    if not can(system, STEPS):
-        raise UsageError(
-            f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
-            "`splitbrain explore` on real processes."
-        )
 
 
 def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> None:

@@ -40,7 +40,8 @@ from ..running.connection_limit import ConnectionLimit
 from ..running.endpoints import scrubber
 from ..running.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
 from ..running.heartbeat import beat, has_heartbeat
-from .adapter import ADAPTERS_MISTAKE, Servers
+from ..support.server_records import ADAPTERS_MISTAKE
+from .adapter import Servers
 from .administration import Administrator, NotDoneError
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text

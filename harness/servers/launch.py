@@ -12,20 +12,19 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
 from ..running.endpoints import Endpoint
-from .adapter import ServerNode, Servers
-from .builds import (
+from ..support.server_settings import (
     ACCEPT,
     AT,
-    describe_builds,
+    DISK_SETTINGS,
+    SKIP_IDLE,
+    TRUE_TIME,
     is_build_setting,
     is_running_system_setting,
-    plain_container,
-    signal_name,
 )
-from .disk_model import DISK_SETTINGS
+from .adapter import ServerNode, Servers
+from .builds import describe_builds, plain_container, signal_name
 from .node_path import NodePath
 from .roles import command_faults, roles_of
-from .skip_idle import SKIP_IDLE, TRUE_TIME
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..backends.capabilities import LOCAL, NETNS, RUNNING_SYSTEM, can
 from ..errors import UsageError
+from ..plugins.local_files import adapter_files
+from ..spec.roles import DeclaredRoles
+from ..support.server_settings import AT, CHECK, COMPOSE, LOAD
 from .adapter import Servers
-from .builds import AT, CHECK, COMPOSE, LOAD
 from .checks import check_backend, check_methods
-from .local_files import adapter_files
 from .roles import compose_files
 
 if TYPE_CHECKING:
@@ -23,22 +23,11 @@ if TYPE_CHECKING:
     from .launch import Deployment
 
 
-@dataclass(frozen=True)
-class RoleSource:
-    """A system that declares its roles itself."""
+class RoleSource(DeclaredRoles):
+    """An adapter that declares its roles itself."""
 
-    system: Any
     may_mount_unasked: ClassVar[bool] = True
     """Whether its servers may get the faulty disk although no fault needs it."""
-
-    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:  # noqa: ARG002  for subclasses
-        """Get what the roles are made of, and return the settings that name it. Raises UsageError."""
-        return {}
-
-    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:  # noqa: ARG002  as above
-        """Return the system with all its roles. `roles` has that of each node of a stored run."""
-        system: type[System] = self.system
-        return system
 
     def visible_adapters(self) -> Sequence[Path]:
         """Return the source files beside which its servers may use other files."""
@@ -53,13 +42,6 @@ class RoleSource:
         from .clients import AdapterClients  # noqa: PLC0415  simulations don't need it
 
         return AdapterClients(self.system, deployment)
-
-    def defaults(
-        self, workload: str, members: Sequence[Any], settings: Mapping[str, Any], seed: int
-    ) -> dict[str, Any]:
-        """Return the defaults of a run that depend on its nodes."""
-        del workload, members, settings, seed
-        return {}
 
 
 class ProjectRoles(RoleSource):

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
-from .adapter import ADAPTERS_MISTAKE, Aborted, Failed
+from ..support.server_records import ADAPTERS_MISTAKE
+from .adapter import Aborted, Failed
 from .connections import Connections, claim_thread, is_caused_by
 from .launch import blame, error_text
 from .roles import clients_role, method_of

@@ -15,10 +15,9 @@ from splitbrain.systems.external import WHOLE_PROGRAM
 from splitbrain.systems.program import Program
 from splitbrain.systems.service.errors import Unsupported
 
+from .. import parts
 from ..backends.capabilities import SUPERVISED, any_can, can
 from ..errors import UsageError
-from ..maelstrom.system import executable_of
-from ..maelstrom.workloads import MaelstromWorkload
 from ..plugins.allowed_code import admit_program
 from ..support.hash_seed import MAX_HASH_SEED, SETTING, hash_seed_of, pin_hash_seed
 
@@ -80,7 +79,7 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
     Raises:
         UsageError: one is not in Python, or was never allowed.
     """
-    if executable := executable_of(system):
+    if can(system, SUPERVISED) and (executable := parts.executable_of(system)):
         admit_program(executable, settings.get("args", ()))
     if not are_in_python(programs_of(role.node for role in system.roles.values())):
         raise UsageError(
@@ -119,21 +118,17 @@ def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[Ba
 
 
 def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> type[BaseNode]:
-    from ..maelstrom.simulated import MaelstromNode  # noqa: PLC0415  other simulations need no greenlet
-
     script, arguments, unbuffered = _script_of(node)
-    workload, system = resolved.workload, resolved.system
-    options = workload().settle(case.workload_options)
-    setup = workload.setup(case.names, options) if issubclass(workload, MaelstromWorkload) else ()
+    system = resolved.system
     attributes = {
-        "__module__": MaelstromNode.__module__,
+        "__module__": parts.MaelstromNode.__module__,
         "source": script.parent,
         "script": script,
         "arguments": (*arguments, *(case.settings.get("args", ()) if can(system, SUPERVISED) else ())),
         "unbuffered": unbuffered,
-        "setup_requests": setup,
+        "setup_requests": parts.setup_requests(resolved, case),
     }
-    return type(node.__name__, (MaelstromNode,), attributes)
+    return type(node.__name__, (parts.MaelstromNode,), attributes)
 
 
 @contextmanager

@@ -10,6 +10,7 @@ from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND, BaseNode, Member
 from splitbrain.systems.external import External
 
+from ..backends.capabilities import check_simulable
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.cluster import SimulatedCluster
 from ..backends.sim.trace import Keep, Trace
@@ -17,7 +18,6 @@ from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for
-from ..servers.checks import check_simulable
 from ..spec.reach import Reach
 from ..spec.run_spec import Operation, RunSpec, is_quick, settled_at
 from .mishaps import mishaps_of

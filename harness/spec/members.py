@@ -12,16 +12,17 @@ from splitbrain.systems.topology import Up
 from ..backends.capabilities import BUILDS, RUNNING_SYSTEM, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
-from ..servers.builds import (
+from ..support.server_settings import (
     CHECK,
+    DISK_SETTINGS,
     LOAD,
     PROJECT_OPTIONS,
+    SKIP_IDLE,
     is_build_setting,
     is_running_system_setting,
     only_for_projects,
+    skip_idle_seconds,
 )
-from ..servers.disk_model import DISK_SETTINGS
-from ..servers.skip_idle import SKIP_IDLE, skip_idle_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

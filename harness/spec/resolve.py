@@ -11,15 +11,17 @@ from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
+from splitbrain.systems.program import Program
 from splitbrain.systems.system import System, node_classes
 
+from ..backends.capabilities import MAELSTROM, SUPERVISED, can
 from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
-from ..servers.role_sources import role_source
 from ..workloads.sets import SetWorkload
 from .message_samples import sample_messages
+from .roles import source_of_roles
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -87,6 +89,12 @@ class Resolved:
             raise UsageError(f"{error}.") from error
 
     @property
+    def uses_maelstrom(self) -> bool:
+        """Whether the system, a node or the workload speaks Maelstrom's protocol."""
+        has_programs = any(issubclass(node, Program) for node in self.classes.values())
+        return has_programs or can(self.system, SUPERVISED) or can(self.workload, MAELSTROM)
+
+    @property
     def leader_notes(self) -> tuple[str, ...]:
         """The kinds of notes that identify leaders."""
         return tuple(dict.fromkeys(leader.kind for leader in self.system.leaders.values()))
@@ -94,7 +102,7 @@ class Resolved:
 
 def resolve(spec: RunSpec) -> Resolved:
     """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
-    source = role_source(registry.find("systems", spec.system).value, spec.settings)
+    source = source_of_roles(registry.find("systems", spec.system).value, spec.settings)
     system = source.complete(spec.settings, [member.role for member in spec.members])
     # A run may name any workload; only the system's own come with it.
     is_own_workload = spec.workload in registry.references(system, system.workloads)

@@ -20,8 +20,8 @@ from msgspec.structs import replace
 from ..errors import UsageError
 from ..plugins.allowed_code import CODE as CODE  # noqa: PLC0414  it was released here
 from ..plugins.allowed_code import code_files, digest, run_with_copy
+from ..plugins.local_files import files_beside
 from ..plugins.source_files import is_ours, is_path, roots_of, source_of
-from ..servers.local_files import files_beside
 from ..store.directory import RunDirectory
 from ..support.typed_json import from_json
 from .find_code import find_code as find_code  # noqa: PLC0414  it was released here

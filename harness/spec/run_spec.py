@@ -25,8 +25,8 @@ from ..backends.sim.overrides import CrashPoint, Override
 from ..backends.sim.steps import Steps
 from ..errors import check_limit
 from ..faults.plan import Plan
-from ..servers.skip_idle import skip_idle_seconds
 from ..support.adversary_actions import FAULTS_OF_ACTION
+from ..support.server_settings import skip_idle_seconds
 from ..support.typed_json import Count, Positive
 from ..workloads.mix import Mix
 

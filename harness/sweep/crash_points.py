@@ -22,12 +22,13 @@ from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT, FAILING_CALLS, RISKIEST_FIRST
 from ..errors import UsageError
-from ..faults.crash_points import DOWN_SECONDS, FAILING_SECONDS, throughout
+from ..faults.crash_points import DOWN_SECONDS, FAILING_SECONDS
 from ..faults.kinds.disk import DiskError
 from ..faults.kinds.process import Blackout, Kill, PowerCut
 from ..faults.plan import Plan, PlannedFault, Trigger
 from ..faults.targets import TRIGGERED, split_aim
 from ..judging.remarks.disk_faults import describe_point, point_of
+from ..servers.faults.administration import throughout
 from ..spec.record import read_record
 from .grid import Crash, Experiment, Result
 from .steps import Observed, Steps, counted

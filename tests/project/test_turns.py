@@ -9,7 +9,6 @@ from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
-import selection
 
 TOP = Path(__file__).parents[2]
 TESTS = """
@@ -35,6 +34,8 @@ def test_loop(seeds):
 """
 DEAR = [f"test_dear[{case}]" for case in range(20)]
 ALWAYS = ["test_quick", "test_guard", "test_loop[fixed]", "test_loop[new]"]
+ONCE = "pytest.main(['--record-passed=passed', *sys.argv[1:]])"
+EACH_NIGHT = "for night in sys.argv[1:]: pytest.main(['--record-passed=passed', '--take-turns', night])"
 
 pytestmark = pytest.mark.slow
 
@@ -46,9 +47,9 @@ def run(tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = -p new_seeds -p selection")
     (tmp_path / "passed").touch()
 
-    def run(*options, **variables):
+    def run(*options, program=ONCE, **variables):
         variables |= {"PYTHONPATH": str(TOP / "tests/plugins"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-        command = [sys.executable, "-m", "pytest", "--record-passed=passed", *options]
+        command = [sys.executable, "-c", f"import pytest, sys\n{program}", *options]
         return subprocess.run(
             command, cwd=tmp_path, env=os.environ | variables, capture_output=True, text=True, check=False
         ).stdout
@@ -61,9 +62,9 @@ def passed(folder):
 
 
 def test_each_dear_test_runs_once_in_two_weeks_and_the_others_each_night(run, tmp_path):
-    for night in range(14):
-        run("--take-turns", f"--date={date(2026, 12, 25) + timedelta(night)}")
-    assert sorted(passed(tmp_path)) == sorted([*DEAR, *selection.NIGHTS * ALWAYS])
+    nights = [f"--date={date(2026, 12, 25) + timedelta(night)}" for night in range(14)]
+    run(*nights, program=EACH_NIGHT)
+    assert sorted(passed(tmp_path)) == sorted([*DEAR, *len(nights) * ALWAYS])
 
 
 def test_a_run_that_was_killed_goes_on_where_it_ended(run, tmp_path):

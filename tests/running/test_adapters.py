@@ -7,7 +7,7 @@ import pytest
 
 from splitbrain.plugins import registry
 from splitbrain.running.system import as_running_system
-from splitbrain.servers.builds import AT
+from splitbrain.support.server_settings import AT
 
 from ..servers.own_servers import PASSWORD, servers
 from . import hosts

@@ -13,11 +13,11 @@ import pytest
 from splitbrain.backends.base import Kill, Restart, RunCommand
 from splitbrain.backends.events import NodeExited, NodeUp
 from splitbrain.errors import UsageError
-from splitbrain.faults.lookup import beyond_roles
 from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space
+from splitbrain.servers.faults.lookup import beyond_roles
 from splitbrain.servers.node_path import NodePath
 from splitbrain.servers.roles import method_of
 

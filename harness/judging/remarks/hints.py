@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...backends.capabilities import OWN_CLIENT, can
 from ...backends.events import RESTARTED
 from ...backends.sim.environment import EVEN, USUAL
-from ...servers.adapter import GAVE_UP, LEFT
+from ...support.server_records import GAVE_UP, LEFT
 from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 
 if TYPE_CHECKING:

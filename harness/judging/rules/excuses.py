@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 
-from ...servers.adapter import AT_CONNECTION_LIMIT
+from ...support.server_records import AT_CONNECTION_LIMIT
 from ...verdict import Cause
 from .attempts import FOREVER, Attempt
 from .objections import Excuse

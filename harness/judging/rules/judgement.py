@@ -8,13 +8,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Violation
 
-from ...running.rules import (
-    MORE_TIME,
-    NOT_SEEN,
-    judge_endpoints,
-    unless_a_replica_lags,
-    with_what_clients_saw,
-)
+from ... import parts
 from ...verdict import Cause, Gate
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
@@ -57,8 +51,10 @@ def judge_facts(
     interrupted: bool = False,
 ) -> Judgement:
     """Judge a run. `checked` is what the checkers made of its history and its `notes`."""
-    facts = with_what_clients_saw(facts)
-    checks = [unless_a_replica_lags(facts, _unless_excused(facts, check)) for check in checked]
+    facts = parts.running_rules.with_what_clients_saw(facts) if facts.is_running_system else facts
+    checks = [_unless_excused(facts, check) for check in checked]
+    if facts.is_running_system:
+        checks = [parts.running_rules.unless_a_replica_lags(facts, check) for check in checks]
     exits = judge_exits(facts)
     has_crashed = any(isinstance(objection, Violation) for objection in exits.objections)
     if facts.nodes:
@@ -82,10 +78,7 @@ def judge_facts(
 
     remarks = [*exits.remarks, *remarks_on_faults(gates)]
     if facts.is_running_system:
-        remarks.append(NOT_SEEN)
-        was_late = any(gate.gate.startswith("served-") and not gate.held for gate in gates)
-        if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):
-            remarks.append(MORE_TIME.format(facts.system.recovery))
+        remarks += parts.running_rules.remarks_on_limits(facts, checks, gates)
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_what_was_not_tested(facts)
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
@@ -97,7 +90,9 @@ def judge_facts(
 
 def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Return the checks of what has to work after the faults, if they did not pass."""
-    service = judge_service(facts) or [*judge_endpoints(facts)]
+    service = judge_service(facts)
+    if not service and facts.is_running_system:
+        service = [*parts.running_rules.judge_endpoints(facts)]
     if not service and all(check.checker != "workers-recover" for check in checked):
         service = judge_workers(facts)
     found = {"recovery": service}

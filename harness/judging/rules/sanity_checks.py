@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ... import parts
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
-from ...running.rules import untested_commands, why_no_command_counts
 from ...verdict import Gate
 from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
@@ -108,11 +108,12 @@ def _took_effect(facts: Facts) -> Gate:
     expected = [
         fault for fault in expected if fault.took_effect or fault.error or fault.series not in effective
     ]
-    failed = misses(facts) | {fault.id: _why_not(fault) for fault in expected if not fault.took_effect}
+    failed = misses(facts) | {fault.id: _why_not(facts, fault) for fault in expected if not fault.took_effect}
     missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
     # What an occurrence without effect would have tested, another of its kind has.
     tested = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
-    tested -= untested_commands(facts)
+    if facts.is_running_system:
+        tested -= parts.running_rules.untested_commands(facts)
     excused = {}
     for fault in expected:
         if fault.id in failed and fault.fault in tested and not fault.lapsed:
@@ -138,12 +139,12 @@ def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
     ]
 
 
-def _why_not(record: FaultRecord) -> str:
+def _why_not(facts: Facts, record: FaultRecord) -> str:
     if record.error is not None:
         return record.error
     if record.began is None:
         return "it never began"
-    if why := why_no_command_counts(record):
+    if facts.is_running_system and (why := parts.running_rules.why_no_command_counts(record)):
         return why
     if record.took_effect is False and record.fault == "partition" and record.nodes:
         return (

@@ -31,7 +31,6 @@ from ...plugins.allowed_code import CODE, allowing
 from ...runner.prepare import RunOptions
 from ...runner.saved_folders import START
 from ...search.real.runs import write_plan
-from ...servers.builds import COMPOSE
 from ...spec.find_code import with_copies
 from ...spec.members import as_typed
 from ...spec.options import run_words
@@ -41,6 +40,7 @@ from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
 from ...support.log_lines import telling_lines
+from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
 from ..real_search import on_ext4

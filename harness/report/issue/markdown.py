@@ -16,7 +16,7 @@ from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import Call
-from ...servers.builds import COMPOSE, LOAD
+from ...support.server_settings import COMPOSE, LOAD
 from ...sweep.report.race import call_in_words, race_of, render_race
 from ...verdict import KINDS
 from ..real_search import what_is_needed, which_files

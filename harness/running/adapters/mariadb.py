@@ -12,8 +12,8 @@ import pymysql
 from splitbrain.running.hazards import OPTION, REPLICA, Inspection
 from splitbrain.running.sql_servers import mysql
 from splitbrain.servers import Aborted, Failed, ServerNode
-from splitbrain.servers.adapter import WRITES_HELD_BACK
 from splitbrain.servers.adapters.mariadb import STATEMENTS, MariaDB
+from splitbrain.support.server_records import WRITES_HELD_BACK
 from splitbrain.systems.topology import Up
 
 REGISTERS = ("register", "read-write")

@@ -14,8 +14,9 @@ import psycopg
 from splitbrain.running.hazards import Inspection
 from splitbrain.running.sql_servers import postgresql
 from splitbrain.servers import Aborted, Failed, ServerNode
-from splitbrain.servers.adapter import HEARTBEAT_KEY, WRITES_HELD_BACK
+from splitbrain.servers.adapter import HEARTBEAT_KEY
 from splitbrain.servers.adapters.postgresql import STATEMENTS, Db, PostgreSQL
+from splitbrain.support.server_records import WRITES_HELD_BACK
 from splitbrain.systems.topology import Up
 
 REGISTERS = ("register", "read-write")

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.external import OWN_SOCKETS
 from splitbrain.systems.program import TOLERATED
 
-from ...backends.capabilities import ONE_WORKLOAD, UNDESCRIBED, any_can, can
+from ...backends.capabilities import ONE_WORKLOAD, UNDESCRIBED, any_can, can, check_simulable
 from ...backends.sim.trace import PROBE, performed
 from ...errors import UsageError
 from ...faults.aimed import aimed
@@ -23,7 +23,6 @@ from ...faults.base import check_usable
 from ...faults.targets import split_aim
 from ...plugins import registry
 from ...runner.prepare import named_bugs, plan_of
-from ...servers.checks import check_simulable
 from ...simulation.programs import check_simulable_programs, has_python_programs
 from ...spec.members import read_members, read_settings, read_sizes
 from ...spec.resolve import Resolved, at_time_scale, resolve_parts

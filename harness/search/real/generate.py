@@ -25,11 +25,10 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import OWN_FILES, can
 from ...faults.base import CONNECTION_FAULTS
-from ...faults.crash_points import throughout
 from ...faults.kinds.disk import DiskError, FullDisk
 from ...faults.kinds.process import Kill, Pause, PowerCut
 from ...faults.plan import PlannedFault
-from ...servers.faults.administration import Maintenance
+from ...servers.faults.administration import Maintenance, throughout
 from ...servers.faults.upgrade import Upgrade
 from .cases import Case, Episode
 from .chases import CHASE, chase

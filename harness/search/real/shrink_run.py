@@ -32,7 +32,6 @@ from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.saved_folders import START
-from ...servers.disk_model import DISK, SPARE
 from ...shrink.files import harmful_files
 from ...shrink.folders import exits_again, fails_again
 from ...shrink.real import PlanShrinker, ShrunkPlan
@@ -40,6 +39,7 @@ from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
 from ...store.index import INDEX, Index
+from ...support.server_settings import DISK, SPARE
 from ...support.typed_json import to_json
 from .runs import write_plan
 

@@ -15,8 +15,8 @@ from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
 from ...runner.deployment import may_mount
 from ...runner.prepare import Prepared, RunOptions, implied_faults, prepare
-from ...servers.builds import names_running_system
 from ...servers.faults.administration import Maintenance
+from ...support.server_settings import names_running_system
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

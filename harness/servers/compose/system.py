@@ -20,8 +20,8 @@ from ...errors import UsageError, meant
 from ...plugins.allowed_code import admit_build
 from ...plugins.registry import Plugin
 from ...plugins.source_files import source_of
+from ...support.server_settings import CHECK, COMPOSE, LOAD, UPGRADE_TO, WITHOUT, only_for_projects
 from ..adapter import ServerNode, Servers
-from ..builds import CHECK, COMPOSE, LOAD, UPGRADE_TO, WITHOUT, only_for_projects
 from ..launch import TIMEOUT_SHARE
 from ..roles import ServerRole, clients_roles, compose_files
 from .commands import CommandClients, announces_setup, find_commands, is_starter, kind_of

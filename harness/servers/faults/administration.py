@@ -7,6 +7,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Annotated, ClassVar
 
 from msgspec import Meta
+from msgspec.structs import replace
 
 from ...backends.base import ChangeMembers, Kill, Maintain, Restart, RunCommand, SpoilDisk
 from ...errors import UsageError
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
 
     from ...faults.plan import PlannedFault
 
+TASK_SECONDS = 0.25
+"""How often maintenance is repeated during a series."""
+
 
 @dataclass(frozen=True)
 class Maintenance(Fault):
@@ -30,6 +34,7 @@ class Maintenance(Fault):
     It took effect if the method returned at least once, on any target.
     """
 
+    is_maintenance = True
     task: ClassVar[MaintenanceTask]
     role: ClassVar[str] = ""
     """The role that it runs on, if there are several."""
@@ -154,3 +159,12 @@ class ServerMembership(Fault):
             begin=(*((remove, kill) if self.live else (kill, remove)), SpoilDisk(node, "replace")),
             end=(ChangeMembers(node, "add"), Restart(node), ChangeMembers(node, "await")),
         )
+
+
+def throughout(entry: PlannedFault, task: Fault) -> PlannedFault:
+    """Return a maintenance task that is repeated on all nodes, so that any strike may meet it."""
+    assert isinstance(task, Maintenance)
+    everywhere = f"all of {task.role}" if task.role else "all"
+    return replace(
+        entry, target=None if task.task.on_leader else everywhere, parameters={"every": TASK_SECONDS}
+    )

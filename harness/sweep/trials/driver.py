@@ -58,7 +58,7 @@ MAX_RESULT_CHARACTERS = 200
 
 
 class TrialDriver:
-    """The trials of a run, if it has any. Make it before the cluster opens: every message waits for it."""
+    """The trials of a run. Make it before the cluster opens: every message waits for it."""
 
     def __init__(self, prepared: Prepared, cluster: ProcessCluster) -> None:
         self.faults: list[FaultRecord] = []
@@ -73,15 +73,12 @@ class TrialDriver:
 
     def recording(self, recorder: Recorder) -> Recorder:
         """Return the recorder for the run's interpreter."""
-        if not self._trials:
-            return recorder
         self._history = KeptHistory(recorder)
         return self._history
 
     def drive(self, phases: Phases, workload: Workload) -> None:
         """Run the trials. No operation is open afterwards."""
-        if self._history is None:
-            return
+        assert self._history is not None
         phases.interpreter.stop()
         stage, jobs = self._set_the_stage(phases, workload)
         trials = _Trials(stage, self._traffic, self._log, jobs, self._prepared)
@@ -108,8 +105,7 @@ class TrialDriver:
 
     def write(self, directory: RunDirectory) -> None:
         """Write down what happened in the trials."""
-        if self._trials:
-            write_trials(directory, self._log)
+        write_trials(directory, self._log)
 
     def _set_the_stage(self, phases: Phases, workload: Workload) -> tuple[Stage, Jobs | None]:
         """Return the stage, and what follows the jobs if the workload has any."""

@@ -19,14 +19,13 @@ if TYPE_CHECKING:
 
 
 def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
-    """Return a run with the clients and the patience that its trials need, if it has any.
+    """Return a run with the clients and the patience that its trials need.
 
     Raises:
         UsageError: it can't have trials, or one names a role or an operation that it does not have.
     """
     trials, workload, roles = spec.plan.trials, resolved.workload, resolved.system.roles
-    if not trials:
-        return spec
+    assert trials
     if not can(resolved.system, OWN_CLIENT) or spec.on not in backends_with(["messages"]):
         raise UsageError("Faults at messages need an adapter's servers or a compose project, and --on netns.")
     for number, trial in enumerate(trials, start=1):

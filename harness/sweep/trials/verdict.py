@@ -28,8 +28,7 @@ OF_A_LOAD = (
 
 def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory) -> list[Gate]:
     """Return the sanity checks of a run with trials: each one has to reach its steps, and be judged."""
-    if not plan.trials:
-        return list(gates)
+    assert plan.trials
     records = read_trials(directory).trials
     missing = []
     for number, (trial, record) in enumerate(zip(plan.trials, records, strict=False), start=1):
@@ -47,8 +46,7 @@ def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory)
 
 def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
     """Return the `trial` of a verdict's context, as planned and as recorded, if only one had a fault."""
-    if not plan.trials:
-        return {}
+    assert plan.trials
     trials = zip(plan.trials, read_trials(directory).trials, strict=False)
     struck = [(trial, record) for trial, record in trials if record.struck]
     if len(struck) != 1:

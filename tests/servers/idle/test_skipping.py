@@ -14,7 +14,7 @@ from splitbrain.idle import waits
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space
-from splitbrain.servers.skip_idle import SKIP_IDLE, skip_idle_seconds
+from splitbrain.support.server_settings import SKIP_IDLE, skip_idle_seconds
 from splitbrain.systems.contract import SECOND
 
 from ..test_runs import splitbrain as command

@@ -13,20 +13,19 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..plugins.allowed_code import code_files
-from ..plugins.siblings import imports_of
-from ..plugins.source_files import is_ours, package_of, source_of
+from .allowed_code import code_files
+from .siblings import imports_of
+from .source_files import is_ours, package_of, source_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from .adapter import Servers
 
 END_OF_PATH = re.compile(r"""[\s"'`:;,&|<>)\]}]|$""")
 MAX_PATH_CHARS = 1024
 
 
-def adapter_files(system: type[Servers]) -> list[Path]:
+def adapter_files(system: type) -> list[Path]:
     """List the files of an adapter and of its bases that aren't ours, its own first."""
     files = (Path(source_of(each)).absolute() for each in system.__mro__ if not is_ours(each))
     return [each for each in dict.fromkeys(files) if each.is_file()]

@@ -1,0 +1,80 @@
+"""What the core uses of its optional parts: servers, running systems, the sweep, Maelstrom and idle time.
+
+The core imports none of them, so it can be read without them, and a run loads only the parts that it needs.
+It asks whether a run needs a part, and only then calls `parts.NAME`, which is imported on first use.
+The parts import the core freely. A lint contract in `pyproject.toml` holds this.
+"""
+
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from .idle.remarks import remarks_on_idle_time
+    from .idle.skipper import Skipper
+    from .idle.waits import IdleTime
+    from .maelstrom.deployment import launches_of_programs, setup_requests
+    from .maelstrom.measurements import measure_programs, replies
+    from .maelstrom.simulated import MaelstromNode
+    from .maelstrom.system import executable_of
+    from .running import rules as running_rules
+    from .running.deployment import RunningSystem
+    from .running.endpoints import hide_passwords, secrets_forgotten
+    from .running.remarks import remarks_on_what_is_left, with_endpoints
+    from .running.undo import notices
+    from .servers.checks import check_attributes
+    from .servers.deployment import Roles, servers_may_mount
+    from .servers.faults.administration import throughout
+    from .servers.faults.lookup import beyond_roles, faults_of_servers, roles_that_tolerate
+    from .servers.role_sources import role_source
+    from .sql.witnesses import check_witness
+    from .sweep.report.race import race_of, render_race
+    from .sweep.trials.driver import TrialDriver
+    from .sweep.trials.prepare import fit_for_trials
+    from .sweep.trials.verdict import context_of_trials, gates_for_trials
+
+SEAMS = {
+    # An adapter of servers, also of a compose project (`is_adapter`).
+    "check_attributes": "servers.checks:check_attributes",
+    "Roles": "servers.deployment:Roles",
+    "servers_may_mount": "servers.deployment:servers_may_mount",
+    "throughout": "servers.faults.administration:throughout",
+    "beyond_roles": "servers.faults.lookup:beyond_roles",
+    "faults_of_servers": "servers.faults.lookup:faults_of_servers",
+    "roles_that_tolerate": "servers.faults.lookup:roles_that_tolerate",
+    "role_source": "servers.role_sources:role_source",
+    # A running system (`--at`), or a witness of `splitbrain sql`.
+    "RunningSystem": "running.deployment:RunningSystem",
+    "hide_passwords": "running.endpoints:hide_passwords",
+    "secrets_forgotten": "running.endpoints:secrets_forgotten",
+    "remarks_on_what_is_left": "running.remarks:remarks_on_what_is_left",
+    "with_endpoints": "running.remarks:with_endpoints",
+    "notices": "running.undo:notices",
+    "check_witness": "sql.witnesses:check_witness",
+    "running_rules": "running.rules",
+    # A plan with trials.
+    "race_of": "sweep.report.race:race_of",
+    "render_race": "sweep.report.race:render_race",
+    "TrialDriver": "sweep.trials.driver:TrialDriver",
+    "fit_for_trials": "sweep.trials.prepare:fit_for_trials",
+    "context_of_trials": "sweep.trials.verdict:context_of_trials",
+    "gates_for_trials": "sweep.trials.verdict:gates_for_trials",
+    # A run that speaks Maelstrom's protocol (`Resolved.uses_maelstrom`).
+    "launches_of_programs": "maelstrom.deployment:launches_of_programs",
+    "setup_requests": "maelstrom.deployment:setup_requests",
+    "MaelstromNode": "maelstrom.simulated:MaelstromNode",
+    "executable_of": "maelstrom.system:executable_of",
+    "measure_programs": "maelstrom.measurements:measure_programs",
+    "replies": "maelstrom.measurements:replies",
+    # Servers under `--skip-idle`.
+    "remarks_on_idle_time": "idle.remarks:remarks_on_idle_time",
+    "Skipper": "idle.skipper:Skipper",
+    "IdleTime": "idle.waits:IdleTime",
+}
+"""Where each name is, below the condition under which the core uses it."""
+
+if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
+
+    def __getattr__(name: str) -> Any:
+        if name not in SEAMS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return resolve_name(f"{__package__}.{SEAMS[name]}")

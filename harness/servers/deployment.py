@@ -1,0 +1,112 @@
+"""The source of launches for the servers of an adapter (`runner/deployment.py`)."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from msgspec import structs
+
+from ..backends.capabilities import (
+    NAMESPACES,
+    REMOTE,
+    has,
+)
+from ..errors import UsageError
+from ..plugins import registry
+from ..plugins.allowed_code import admit_beside
+from ..plugins.local_files import adapter_files, files_beside, texts_of
+from ..runner.deployment import SteppedNodes
+from ..support.server_settings import UPGRADE_TO, disk_model
+from .builds import fetch_builds
+from .checks import check_backend
+from .faults.upgrade import Upgrade
+from .launch import TIMEOUT_SHARE, Deployment, describe
+from .role_sources import role_source
+from .roles import roles_of
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from splitbrain.systems.system import System
+
+    from ..backends.parts import Placement, Setup
+    from ..spec.run_spec import RunSpec
+    from .adapter import Servers
+
+
+@dataclass
+class Roles(SteppedNodes):
+    """The servers of an adapter, a TOML file or a compose file."""
+
+    system: type[Servers]
+
+    def addresses(self) -> dict[str, str]:
+        roles = roles_of(self.system)
+        return {name: address for name, role, _ in self.spec.members if (address := roles[role].address)}
+
+    def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
+        from .described import Described  # noqa: PLC0415  it imports an HTTP client
+
+        system, spec, workload = self.system, self.spec, self.resolved.workload
+        builds = fetch_builds(system, spec.settings, over_ssh=bool(spec.hosts))
+        if UPGRADE_TO not in (*builds, *spec.settings) and any(
+            isinstance(fault, Upgrade) for fault in self.resolved.faults.values()
+        ):
+            raise UsageError("The fault upgrade needs --upgrade-to, with a program, its folder or an image.")
+        spec = self.spec = structs.replace(spec, settings={**spec.settings, **builds})
+        disk_model(spec.settings)
+        if spec.skip_idle and spec.hosts:
+            raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
+        check_backend(system, spec.on, len(spec.members), len(spec.hosts))
+        role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
+        for entry in spec.plan.faults:
+            if entry.when is not None and not (entry.when.on_disk or entry.when.is_of_chase):
+                raise UsageError(
+                    f"{entry.id}: a trigger (`when`) can't see what {system.name} sends; use `at`, or wait "
+                    "for a call on its disk, such as `fsync *.log`."
+                )
+        # The nodes have no hosts yet. Any addresses will do to see which files their commands name.
+        deployment = self._deployment(
+            {name: (f"10.0.0.{at}", f"/{name}") for at, name in enumerate(spec.names, 1)}
+        )
+        texts = [text for launch in describe(system, deployment).values() for text in texts_of(launch)]
+        if isinstance(adapter := deployment.adapter(system), Described):
+            texts += [word for node in deployment.cluster(system) for word in adapter.client_words(node)]
+        adapters = role_source(system).visible_adapters()
+        if files := files_beside(adapters, texts):
+            admit_beside(adapters[0], files)
+        return spec, files
+
+    def setup(self, placement: Placement) -> Setup:
+        from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
+        from ..backends.parts import Setup  # noqa: PLC0415  as above
+
+        assert isinstance(placement, Hosts)
+        deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
+        clients = role_source(self.system).clients(self.spec.workload_options, deployment)
+        config = {"watch": self.resolved.workload.awaited_notes, "disk_model": disk_model(self.spec.settings)}
+        return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
+
+    def files_of_hosts(self, setup: Setup) -> tuple[Path, ...]:
+        texts = [text for launch in setup.launches.values() for text in texts_of(launch)]
+        return files_beside(adapter_files(self.system), texts)
+
+    def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
+        spec, workload = self.spec, self.resolved.workload
+        settings, timeout = {**self.system.settings, **spec.settings}, TIMEOUT_SHARE * spec.operation_timeout
+        deployment = Deployment(spec.system, workload.name, settings, timeout, model=workload.model)
+        return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
+
+
+def servers_may_mount(system: type[System], spec: RunSpec) -> bool:
+    """Return whether servers can have the faulty disk, although no fault asks for it.
+
+    Of other hosts that is not known before the run. Without root, only `--on netns` is sure to have the
+    namespace that it needs.
+    """
+    from ..agent.disk.mounts import device_problem  # noqa: PLC0415  only servers need it
+
+    is_root = has(spec.on, NAMESPACES) or (not has(spec.on, REMOTE) and os.geteuid() == 0)
+    return role_source(system).may_mount_unasked and is_root and device_problem() is None

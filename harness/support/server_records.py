@@ -1,0 +1,11 @@
+"""The notes, fields and errors by which a run of servers tells the judge what happened."""
+
+GAVE_UP = "server-gave-up"
+"""The kind of the note by which earlier releases recorded that a server exited on a damaged disk."""
+LEFT = "server-left"
+"""The same for a server that exited while it was no member of the cluster."""
+ADAPTERS_MISTAKE = "adapter-error"
+"""The field of a history line whose error came from the adapter's own code."""
+AT_CONNECTION_LIMIT = "not sent: too many earlier calls of the adapter still wait for an answer"
+WRITES_HELD_BACK = "not sent: the server still works on an earlier write that has timed out"
+"""The errors of operations that we refuse on a running system, so as to hold no more connections."""
