@@ -1,6 +1,6 @@
 """What `make test` costs a newcomer, in turn with an earlier commit. It needs root, for `.ci/bare`.
 
-python benchmarks/cost_of_tests.py [--against 6fd40c3]
+python benchmarks/cost_of_tests.py [--against 74c60c0]
 """
 
 import argparse
@@ -34,7 +34,7 @@ def cost(revision: str) -> dict[str, tuple[float, float]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--against", default="6fd40c3")
+    parser.add_argument("--against", default="74c60c0")
     against = parser.parse_args().against
     ours, theirs = cost("HEAD"), cost(against)
     for phase in ours:

@@ -34,7 +34,13 @@ def _transfer(outcome, amount, source="a", target="b"):
 
 
 INSERT = ("ok", "txn", [["insert", 1, 1]], [["insert", 1, 1]])
-PROVED = {"seen": "closed-predicate", "missed": "closed-predicate", "shortfall": "bank"}
+PROVED = {
+    "seen": "closed-predicate",
+    "missed": "closed-predicate",
+    "shortfall": "bank",
+    "lost-values": "fifo-queue",
+    "bounds": "counter",
+}
 
 FILES = {
     "histories/seen.jsonl": _history(INSERT, ("ok", "txn", [["rp", True, None]], [["rp", True, {"1": 1}]])),
@@ -45,6 +51,17 @@ FILES = {
         *(_transfer("info", amount) for amount in range(1, 61)),
         ("ok", "read", None, {"a": 8000, "b": 1000}),
         ("ok", "read", None, {"a": 7000, "b": 2000}),
+    ),
+    # Two values are gone, and only one removal has timed out.
+    "histories/lost-values.jsonl": _history(
+        *(("ok", "enqueue", value, value) for value in (1, 1, 2)),
+        ("info", "dequeue", None, None),
+        ("ok", "dequeue", None, 2),
+    ),
+    "histories/bounds.jsonl": _history(
+        *(("info", "add", amount, amount) for amount in range(1, 61)),
+        ("ok", "read", None, 1000),
+        ("ok", "read", None, 900),
     ),
     # While this fault is on, the record of what the run has to undo is complete.
     "faults.toml": """\
