@@ -1,7 +1,8 @@
-"""Conventions for appends and additions that return the state. Each returns a remark or ""."""
+"""Conventions for appends, additions and banks that return the state. Each returns a remark or ""."""
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 from .history import OK
@@ -14,6 +15,8 @@ if TYPE_CHECKING:
 GETS = frozenset({"get", "read"})
 ADD_AND_GET = "add-and-get"
 GET_AND_ADD = "get-and-add"
+TRANSFER = ("from", "to", "amount")
+BALANCES = frozenset({"balance", "amount", "value"})
 
 
 def _operations(draft: Draft, functions: Container[str]) -> list[int]:
@@ -51,11 +54,14 @@ def read_null_counts(draft: Draft) -> str:
     """A counter that was never added to may read as null. A set has the same functions, but returns lists."""
     reads = [index for index in _operations(draft, GETS) if draft.status[index] == OK]
     returned = {type(draft.results[index]) for index in reads}
-    if returned != {int, type(None)}:
+    are_digits = all(
+        re.fullmatch(r"-?\d+", each) for index in reads if type(each := draft.results[index]) is str
+    )
+    if returned not in ({int, type(None)}, {str, type(None)}) or not are_digits:
         return ""
     for index in reads:
         if draft.results[index] is None:
-            draft.results[index] = 0
+            draft.results[index] = 0 if int in returned else "0"
     return "reads of the counter that returned null were read as 0"
 
 
@@ -80,3 +86,42 @@ def read_returned_counts(draft: Draft) -> str:
         name, when = ADD_AND_GET, "after"
     draft.functions[draft.functions.index("add")] = name
     return f"the result of an add was read as the counter's value {when} it ({name})"
+
+
+def read_listed_accounts(draft: Draft) -> str:
+    """Give a bank's lists the form of objects: rows of an account and its balance, and a transfer's parts."""
+    changed = False
+    for index, f in enumerate(draft.f):
+        value, result = draft.values[index], draft.results[index]
+        if draft.functions[f] == "transfer" and (transfer := _named_transfer(value)):
+            draft.values[index], draft.results[index] = transfer, transfer if result == value else result
+            changed = True
+        elif draft.functions[f] == "read" and (balances := _named_balances(result)):
+            draft.results[index], changed = balances, True
+    return "lists were read as accounts with their balances, or as from, to and amount" if changed else ""
+
+
+def _named_transfer(value: Any) -> dict[str, Any] | None:
+    if (
+        isinstance(value, dict)
+        and value.keys() == {"accounts", "amount"}
+        and isinstance(value["accounts"], list)
+    ):
+        value = [*value["accounts"], value["amount"]]
+    is_plain = isinstance(value, list) and all(type(each) in (str, int, float) for each in value)
+    return dict(zip(TRANSFER, value, strict=True)) if is_plain and len(value) == len(TRANSFER) else None
+
+
+def _named_balances(rows: Any) -> dict[str, Any] | None:
+    """Return the balances of rows such as [0, 5] or {"id": 0, "balance": 5}, unless an account has two."""
+    balances = {}
+    for row in rows if isinstance(rows, list) else ():
+        if isinstance(row, dict):
+            cells = [row[name] for name in sorted(row, key=lambda name: str(name).lower() in BALANCES)]
+            is_row = sum(str(name).lower() in BALANCES for name in row) == 1
+        else:
+            cells, is_row = row, isinstance(row, list)
+        if not is_row or len(cells) != 2 or type(cells[0]) not in (str, int) or str(cells[0]) in balances:
+            return None
+        balances[str(cells[0])] = cells[1]
+    return balances or None

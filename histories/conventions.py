@@ -31,7 +31,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import answers
-from .errors import Convention, DoubtfulConvention
+from .errors import Convention, DoubtfulConvention, DroppedResults
 from .history import FAIL, INFO, OK, Draft
 from .keys import COMPARE_AND_SET, identity, whole
 from .keys import is_transaction as is_transaction  # noqa: PLC0414 - exported
@@ -101,6 +101,10 @@ def _adapt_to_models(draft: Draft, functions: Collection[str]) -> list[str]:
         notes.append(answers.read_null_counts(draft))
         if is_sequential:
             notes.append(answers.read_returned_counts(draft))
+    elif "read" in draft.functions and {answers.ADD_AND_GET, answers.GET_AND_ADD} & set(draft.functions):
+        notes.append(answers.read_null_counts(draft))
+    if set(draft.functions) == {"transfer", "read"}:
+        notes.append(answers.read_listed_accounts(draft))
     notes += [_settle_function(draft, number, name) for number, name in enumerate(draft.functions)]
     return notes
 
@@ -249,7 +253,7 @@ def _are_booleans(answered: _Answered) -> bool:
 
 def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     """Interpret the results of a function; return a remark if they were not values."""
-    yes_or_no = _are_booleans(answered)
+    yes_or_no, is_dropped = _are_booleans(answered), False
     if yes_or_no and name in COMPARE_AND_SET:
         draft.unapplied.update(index for index, answer in zip(*answered, strict=True) if answer is False)
         what = "whether the comparison matched"
@@ -264,7 +268,7 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
             f"{name} returned true or false, which was read as whether the element was present, or whether "
             "the set changed"
         )
-    elif name in WRITES | COMPARE_AND_SET and all(map(_acknowledges, answered.answers)):
+    elif name in WRITES | COMPARE_AND_SET and all(map(is_acknowledgement, answered.answers)):
         what = "an acknowledgement"
     elif (
         name in OF_ONE_VALUE
@@ -273,14 +277,15 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
         and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)
     ):
-        what = "a version or the previous value, and ignored"
+        what, is_dropped = "a version or the previous value, and ignored", True
     elif name == "delete" and {"get", "read"} & set(draft.functions):
-        what = "a count or the previous value, and ignored"
+        what, is_dropped = "a count or the previous value, and ignored", True
     else:
         return ""
     for index in answered.indices:
         draft.results[index] = None
-    return f"{name} returned {_listed(answered.answers)}, which was read as {what}"
+    remark = f"{name} returned {_listed(answered.answers)}, which was read as {what}"
+    return DroppedResults.of(name, remark) if is_dropped else remark
 
 
 def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> str:
@@ -314,7 +319,7 @@ def _is_request(value: Any) -> bool:
     return isinstance(value, dict) and "key" in value
 
 
-def _acknowledges(answer: Any) -> bool:
+def is_acknowledgement(answer: Any) -> bool:
     return answer is True or (isinstance(answer, str) and answer.lower() in WORDS)
 
 

@@ -74,3 +74,15 @@ class DoubtfulConvention(Convention, Doubt):
     """A convention that could hide a violation."""
 
     __slots__ = ()
+
+
+class DroppedResults(Convention):
+    """A convention that leaves the results of a function unchecked."""
+
+    function: str
+
+    @classmethod
+    def of(cls, function: str, remark: str) -> Self:
+        note = cls(remark)
+        note.function = function
+        return note

@@ -1,7 +1,8 @@
 """Detects vacuous histories, which have no violation only because they tested nothing.
 
-Any order explains writes that were never read, and reads of a store that no write reached. Such a history is
-undecided, not valid. If only some other kind of operation never succeeded, the verdict stands with a remark.
+Any order explains writes that were never read, and reads of a store or of keys that no write reached. Such a
+history is undecided, not valid. If only some other kind of operation never succeeded, the verdict stands with
+a remark.
 
 Two histories in which no read was tried stay valid, with a remark: a single operation, which is how people
 try out a format, and Jepsen's counter test, whose own checker passes it.
@@ -13,6 +14,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import BANKS
+from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.history import FAIL, INFO, OK
@@ -60,6 +62,8 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
             never = f"{never} {ECHOES}".lstrip()
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
+    elif is_built_in(type(model)) and _reads_only_other_keys(history):
+        untested = "No key was both written and read"
     elif len(history) > 1 and _has_no_total_to_compare(history, model, valid):
         untested = "The opening balances are unknown (--initial gives them) and only one read succeeded"
     else:
@@ -68,15 +72,15 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
     return withdrawn(valid, reason), []
 
 
-def unjudged_results(history: History, model: Model) -> list[str]:
-    """Return a remark on each function whose results say something that the model doesn't look at."""
-    remarks = []
+def unjudged_results(history: History, model: Model) -> dict[str, str]:
+    """Return a remark for each function whose results say something that the model doesn't look at."""
+    remarks = {}
     for number, name in enumerate(history.functions):
         if name in model.ignores_results:
             own = compress(zip(history.values, history.results, strict=True), map(number.__eq__, history.f))
             said = next((result for value, result in own if result not in (None, value)), None)
             if said is not None:
-                remarks.append(f"The results of {name}, such as {show(said)}, were not checked.")
+                remarks[name] = f"The results of {name}, such as {show(said)}, were not checked."
     return remarks
 
 
@@ -143,6 +147,26 @@ def _changes(history: History, index: int) -> bool:
     if is_transaction(value):
         return any(action[0] not in READ_ACTIONS for action in value)
     return name in BLIND_WRITES or name == "cas"
+
+
+def _reads_only_other_keys(history: History) -> bool:
+    """Return whether there are writes, and no read could have observed one because its key is another."""
+    written, read = set[Any](), set[Any]()
+    accesses: list[tuple[Any, bool]]
+    for index, (key, status) in enumerate(zip(history.key, history.status, strict=True)):
+        value = history.values[index]
+        if is_transaction(value):
+            accesses = [((key, freeze(name)), f not in READ_ACTIONS) for f, name, _ in value]
+        elif history.keys[key] is None:
+            return False  # it may be about every key
+        else:
+            accesses = [(key, True)] * _changes(history, index) + [(key, False)] * _observes(history, index)
+        for place, is_write in accesses:
+            if status == OK or (is_write and status == INFO):
+                (written if is_write else read).add(place)
+                if place in written and place in read:
+                    return False
+    return bool(written) and not history.versions
 
 
 def _is_never_changed(history: History, initial: Any) -> bool:

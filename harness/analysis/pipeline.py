@@ -209,7 +209,7 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
 
         result, said = reconsider(result, case, false_violations.in_a_file)
     if result.valid is True:
-        said += unjudged_results(history, to_decide(model))
+        said += unjudged_results(history, to_decide(model)).values()
     remarks += said
     return _completed(result, case.options)
 

@@ -6,6 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 from splitbrain.histories import HistoryError
+from splitbrain.histories.dialects.quoting import as_json
 from splitbrain.histories.dialects.reading_file import format_reading
 from splitbrain.histories.history import OK
 
@@ -58,20 +59,12 @@ def _example(log: Log, history: History) -> list[str]:
     understood = f"{operation.f} by {operation.by}, {told + ', ' if told else ''}outcome {outcome}"
     if len(records) != 1:  # an array may be all on one line
         return [f"One operation: {understood}"]
-    fields = records[0].fields
-    top = {
-        name: value
-        for name, value in fields.items()
-        if name.partition(".")[0] not in fields or "." not in name
-    }
-    inner = {
-        name: value
-        for name, value in fields.items()
-        if name not in top and not isinstance(fields[name.partition(".")[0]], dict | list)
-    }
-    return [f"Line {operation.line}: {_short(top | inner)}", f"is read as: {understood}"]
+    return [f"Line {operation.line}: {_cut(as_json(records[0]))}", f"is read as: {understood}"]
 
 
 def _short(value: object) -> str:
-    text = json.dumps(value, ensure_ascii=False, default=str)
+    return _cut(json.dumps(value, ensure_ascii=False, default=str))
+
+
+def _cut(text: str) -> str:
     return text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]}..."

@@ -103,7 +103,8 @@ reading_options = all_of(
         multiple=True,
         callback=_names,
         metavar="FIELD,..",
-        help="Fields that say nothing about the data.",
+        help="Fields that say nothing about the data. FUNCTION:FIELD is for one function, and '*' for all"
+        " fields that were not understood.",
     ),
     _choice(
         "--order",

@@ -103,12 +103,16 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
     """Return the JSON form of a verdict; for a history file, add nodes, times and client names."""
     document = verdict.to_json()
     if verdict.context is None and verdict.history is not None and verdict.violations:
-        from ..judging.context import context_of  # noqa: PLC0415  only for violations
+        from splitbrain.histories.dialects.quoting import quoted  # noqa: PLC0415  only for violations
+
+        from ..judging.context import context_of  # noqa: PLC0415  as above
         from .history_data import has_ticks, origin_of  # noqa: PLC0415  as above
 
         operations = context_of(verdict.violations, verdict.history)["operations"]
         origin, is_unknown = origin_of(verdict.history) / 1e9, has_ticks(verdict.history)
+        lines = quoted(verdict.history, [each["position"] for each in operations])
         for each in operations:
+            each.update({"quoted": lines[each["position"]]} if each["position"] in lines else {})
             for name in ("time", "end_time"):
                 is_there = each[name] is not None and each[name] < round(LAST / 1e9) - 1 and not is_unknown
                 each[name] = round(each[name] - origin, 6) if is_there else None

@@ -12,6 +12,7 @@ With `verbose` every kind of violation, the methods, the sensitivity and the mea
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections import Counter
 from typing import TYPE_CHECKING, Any
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..verdict import KINDS, kind_in_words
-from .text import GAP, colours_wanted, number, plural, shorten, terminal_width, wrap
+from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -29,6 +30,11 @@ COLOURS = {"VALID": 32, "HOLDS": 32, "UNKNOWN": 33, "MISSED": 33, "INVALID": 31,
 """The ANSI colour of each verdict's word: green, yellow or red."""
 UNDECIDED = "auto"
 """The `method` of a check that no algorithm decided."""
+FIRST_ANSWER = re.compile(r" If that is so, use --|(?<=options that apply\.) If ")
+ANSWER = re.compile(
+    r" (?P<condition>If .*?|Otherwise), use (?P<options>--.*?)\.(?= If | Otherwise,| As it was|$)"
+)
+"""The answers to a question about a log, as `analysis/interpretations/fields.py` words them."""
 MAX_LINES = 30
 """The witness is shortened so that a verdict fits into this many lines."""
 MAX_OTHER_KINDS = 2
@@ -139,7 +145,20 @@ def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = No
     """Return the verdict's word and its reason."""
     missed = any(not each["held"] for each in verdict.get("requirements", ()))
     word = "MISSED" if missed and verdict["valid"] is True else WORDS.get(verdict.get("valid", ""), "UNKNOWN")
-    return coloured(wrap(str(verdict.get("reason", "")), width, f"{word}  ", GAP), word, colour=colour)
+    reason = str(verdict.get("reason", ""))
+    first = FIRST_ANSWER.search(reason) if word == "UNKNOWN" else None
+    end = len(reason) if first is None else first.start()
+    lines = [*wrap(reason[:end], width, f"{word}  ", GAP), *_answers(reason[end:], width)]
+    return coloured(lines, word, colour=colour)
+
+
+def _answers(text: str, width: int) -> Iterator[str]:
+    """Give the options of each answer a line of their own, unwrapped, so that they can be pasted."""
+    while answer := ANSWER.match(text):
+        yield from wrap(f"{answer['condition']}, use", width, GAP)
+        yield f"{GAP * 3}{printable(answer['options'])}"
+        text = text[answer.end() :]
+    yield from wrap(text.strip(), width, GAP) if text else ()
 
 
 def coloured(lines: Sequence[str], word: str, *, colour: bool | None = None) -> list[str]:

@@ -54,9 +54,8 @@ class Ends:
             for role, stamp in (("start", start), ("end", end)):
                 if isinstance(stamp, ValueError) or (role == "start" and stamp == inf):
                     told = self._told(row, role)
-                    raise self._error(
-                        row, f"the {role} is {show(told)}, {EXPECTED if stamp == inf else stamp}"
-                    )
+                    what = f"the {role}" if reading.fields(role) else reading.fields("duration")[0]
+                    raise self._error(row, f"{what} is {show(told)}, {EXPECTED if stamp == inf else stamp}")
             if start is None:
                 raise self._error(row, f"the start is empty or not a number, {EXPECTED}")
         starts = [self._starts[row.number] for row in rows] or [0]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from copy import deepcopy
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import HistoryError
@@ -21,10 +22,12 @@ ROLES_OF_OPTIONS = {
     "process": "client",
     "f": "function",
     **{name: name for name in ("start", "end", "time", "duration", "key", "expected", "result", "error")},
-    **{name: name for name in ("version", "if-absent")},
+    **{name: name for name in ("version", "if-absent", "outcome")},
 }
 """The role for each name of `--map` that is one. The steps of the guess look up the other names."""
-OF_ANSWERS = ("result", "error", "unknown", "applied", "found")
+OF_WRITES = {"previous": ("write", "delete", "cas", "add"), "total": ("add",)}
+"""The roles that `--map` gives a field in some kinds of function only. Reads may have their result in it."""
+OF_ANSWERS = ("result", "error", "outcome", "unknown", "applied", "found", *OF_WRITES)
 OPTIONAL = ("error", "unknown")
 """A log of a good run has neither field."""
 NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "result", "value"})
@@ -60,8 +63,9 @@ class Guess:
         self._settled: dict[tuple[str, str], list[str]] = {}
         self.mapped = {own: self._resolved(own, theirs) for own, theirs in names.fields.items()}
         """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
+        self._of_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
         for own, paths in self.mapped.items():
-            if role := ROLES_OF_OPTIONS.get(own):
+            if (role := ROLES_OF_OPTIONS.get(own)) and role != "outcome":
                 for path in self.reading.fields(role):
                     self.reading.roles[path] = {ANY: "none"}
             for path in paths:
@@ -70,6 +74,43 @@ class Guess:
         for name in names.ignored:
             self.reading.roles.update({path: {ANY: "none"} for path in table.called(name)})
         self.stated = set(self.reading.roles)
+
+    def apply_options_by_function(self) -> None:
+        """Apply `--ignore FUNCTION:FIELD`, and the roles of `OF_WRITES`, over those that were guessed."""
+        for function in self.calls:
+            kind = vocabulary.kind_of(function)
+            stated = [
+                (path, role)
+                for role, paths in self._of_writes.items()
+                if kind in OF_WRITES[role]
+                for path in paths
+            ]
+            names = (name.partition(":") for name in self.names.ignored)
+            stated += [
+                (path, "none")
+                for own, _, name in names
+                if own == function
+                for path in self.table.called(name)
+            ]
+            for path, role in stated:
+                if all(each is None for each in self.answered(path, self.calls[function])):
+                    continue  # the function doesn't use the field
+                self.assign([path], self._combined(path, function, role), function)
+        self._settled.clear()
+
+    def _combined(self, path: str, function: str, stated: str) -> str:
+        """Return a field's role if the user has stated one for its answers. It keeps its other uses."""
+        guessed = self.reading.role(path, function)
+        if guessed in ("argument", "value") and self.has_events:
+            return {"previous": "exchange", "total": "value"}.get(stated, "argument")
+        if guessed in ("argument", "value", "expected"):
+            return guessed
+        return "outcome" if stated == "none" and self.tells_failures(path, function) else stated
+
+    def tells_failures(self, path: str, function: str) -> bool:
+        """Return whether some word in a field of a function's answers means anything but success."""
+        words = self.words_of(path, self.calls[function])
+        return any(self.reading.meaning(path, word, function) not in (None, "ok") for word in words)
 
     def _fit_to_log(self) -> Reading:
         """Find the fields and functions of a stated reading, and return a copy of it that no guess changes.
@@ -114,6 +155,13 @@ class Guess:
     @property
     def has_events(self) -> bool:
         return bool(self.reading.fields("event"))
+
+    @cached_property
+    def is_native(self) -> bool:
+        """Whether the frame has the names and words of splitbrain and Jepsen, so that it was not guessed."""
+        frame = [self.reading.fields(role) for role in ("client", "event", "function")]
+        has_our_words = set(self.table.words("type")) <= {"", "invoke", "ok", "fail", "info"}
+        return frame in ([["process"], ["type"], ["f"]], [["process"], ["type"], []]) and has_our_words
 
     def assign(self, paths: Iterable[str], role: str, function: str = ANY) -> None:
         for path in paths:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ..keys import is_transaction
 from . import vocabulary
 from .effects import token, tokens
-from .reading import PUT_IF_ABSENT, Alternative, Choice, Question
+from .reading import PUT_IF_ABSENT
 from .records import is_empty
 from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RESULT, TRANSFER, VALUE, WRITES
 
@@ -179,7 +179,7 @@ def may_be_arguments(guess: Guess, function: str) -> list[str]:
 
 
 def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
-    """Return the field of some writes whose values reads return best, and ask about its rivals."""
+    """Return the field of some writes whose values reads return best."""
     reads = guess.of_kind("read")
     first_given = {path: _first_given(guess, path, calls) for path in may_be_arguments(guess, function)}
     scores: dict[str, tuple[int, int, int]] = {}
@@ -203,14 +203,7 @@ def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]
                 score = (RESULT.fits(result), not is_in_deletes, agreement)
                 scores[argument] = max(scores.get(argument, score), score)
     # Of two that fit alike, the value is the one that differs more often.
-    ranked = sorted(scores, key=lambda path: (scores[path], len(first_given[path])), reverse=True)
-    for other in ranked[1:]:
-        if len(first_given[other]) > len(first_given[ranked[0]]):
-            name, chosen = guess.table.short_name(other), guess.table.short_name(ranked[0])
-            choice = Choice(fields=(("value", name),))
-            alternative = Alternative(f"{name} is the value", choice, only_excuses=True)
-            guess.questions.append(Question(ranked[0], Choice(fields=(("value", chosen),)), (alternative,)))
-    return ranked[:1]
+    return sorted(scores, key=lambda path: (scores[path], len(first_given[path])), reverse=True)[:1]
 
 
 def _first_given(guess: Guess, path: str, writes: Sequence[Call]) -> dict[Any, float]:

@@ -30,6 +30,8 @@ def guess_key(guess: Guess) -> None:
     reads, writes = guess.of_kind("read"), guess.of_kind(*WRITES)
     free = [path for path in guess.free(LIKE_KEY) if not guess.reading.roles.get(path)]
     for path in guess.of_requests(free) if reads and writes else ():
+        if _may_be_key_despite_its_name(guess, path, reads):
+            guess.questions.append(_whether_it_is_a_key(guess, path, ()))
         if not _may_be_key(guess, path, reads, writes):
             continue
         keys = guess.reading.fields("key")
@@ -48,11 +50,23 @@ def guess_key(guess: Guess) -> None:
             if not all(agrees) and chance >= MAX_CHANCE and not KEY.fits(path):
                 guess.questions.append(_whether_it_is_no_key(guess, path, keys))
         else:
-            name = guess.table.short_name(path)
-            option = "+".join([*map(guess.table.short_name, keys), name])
-            words = f"{name} is {'part of ' * bool(keys)}the key"
-            alternative = Alternative(words, Choice(fields=(("key", option),)), only_excuses=True)
-            guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
+            guess.questions.append(_whether_it_is_a_key(guess, path, keys))
+
+
+def _whether_it_is_a_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
+    name = guess.table.short_name(path)
+    option = "+".join([*map(guess.table.short_name, others), name])
+    words = f"{name} is {'part of ' * bool(others)}the key"
+    alternative = Alternative(words, Choice(fields=(("key", option),)), only_excuses=True)
+    return Question(path, Choice(ignored=(name,)), (alternative,))
+
+
+def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[Call]) -> bool:
+    """Return whether a log without a key reads several peers or hosts, which are not named like nodes."""
+    if guess.is_native or guess.reading.fields("key") or not vocabulary.NODE_OR_KEY.exactly(path):
+        return False
+    read = {guess.table.words(path)[call.request] for call in reads if guess.value_of("result", call)}
+    return len(read) > 1 and not any(map(vocabulary.ADDRESS.fullmatch, read))
 
 
 def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
@@ -71,6 +85,8 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence
         return False
     if are_flags((*read, *written)) and not KEY.fits(path):
         return False
+    if written == [guess.value_of("argument", call) for call in writes] and not KEY.fits(path):
+        return False  # a copy of the value agrees with every read
     different = {*read, *written}
     is_address = all(vocabulary.ADDRESS.fullmatch(str(each)) for each in different)
     is_status = any(hint.fits(path) for hint in (vocabulary.STATUS, vocabulary.ERROR, vocabulary.COUNT))

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from .guess import Guess
 
 NO_OUTCOME = ("error", "info")
+ANSWERS = ("result", "previous", "total")
+"""The roles of fields that may hold a word such as "timeout" in place of a value."""
 MAX_STATUSES = 12
 """A field with more different words is no status, unless most of them are known."""
 MAX_QUESTIONS = 6
@@ -53,7 +55,6 @@ def guess_outcomes(guess: Guess) -> None:
         read_count(guess, path)
     for path in [path for path in guess.reading.outcomes if path not in guess.stated]:
         _distrust(guess, path)
-        _ask_of_refusals(guess, path)
     _read_renamed(guess)
 
 
@@ -132,7 +133,8 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
         is_code = STATUS.fits(path) and "0" in words
         is_unknown = vocabulary.plain(vocabulary.last_name(path)) in ("status", "outcome") and len(words) > 1
         is_few = len(words) <= MAX_STATUSES
-        is_mostly_known = 2 * known > words.total() and ("ok" in meanings.values() or STATUS.fits(path))
+        has_outcome = not {"ok", "mismatch"}.isdisjoint(meanings.values())
+        is_mostly_known = 2 * known > words.total() and (has_outcome or STATUS.fits(path))
         return (is_named and bool(clear)) or is_mostly_known or (is_few and (is_code or is_unknown))
 
     stated = [] if guess.has_events else [path for path in guess.mapped.get("type", ()) if path not in flags]
@@ -238,12 +240,14 @@ def _read_results(guess: Guess) -> list[str]:
     Return the fields in which some function has only such words.
     """
     of_outcomes = []
-    paths = {path for function in guess.calls for path in guess.reading.fields("result", function)}
+    paths = {
+        path for function in guess.calls for role in ANSWERS for path in guess.reading.fields(role, function)
+    }
     written = None
     for path in sorted(paths):
         has_outcomes, failed_reads = False, []
         for function, calls in guess.calls.items():
-            if guess.reading.role(path, function) != "result":
+            if guess.reading.role(path, function) not in ANSWERS:
                 continue
             texts = {each for each in guess.answered(path, calls) if type(each) is str and each}
             known = {word: guess.stated_meaning(path, word, function) or _result_word(word) for word in texts}
@@ -369,27 +373,6 @@ def _question(
     return Question(path, Choice(words=((spelling, "info"),)), tuple(others))
 
 
-def _ask_of_refusals(guess: Guess, path: str) -> None:
-    """Ask about errors that usually mean that nothing happened. After a client's own retry, they don't."""
-    name, changing = guess.table.short_name(path), [f for f in guess.calls if vocabulary.kind_of(f) != "read"]
-    refusals = [
-        word
-        for word in filter(vocabulary.REFUSAL.search, guess.reading.outcomes.get(path, ()))
-        if any(
-            guess.reading.meaning(path, word, function) == "error"
-            and not guess.stated_meaning(path, word, function)
-            for function in changing
-        )
-    ]
-    if 0 < len(refusals) <= MAX_QUESTIONS:
-        refused, unknown = (
-            Choice(words=tuple((f"{name}:{word}", meaning) for word in refusals))
-            for meaning in ("fail", "info")
-        )
-        said = f"operations with {name} {' or '.join(map(repr, refusals))} certainly did not happen"
-        guess.questions.append(Question(path, unknown, (Alternative(said, refused),)))
-
-
 def _says_absent_otherwise(guess: Guess) -> bool:
     return any(
         "absent" in each.values() for words in guess.reading.outcomes.values() for each in words.values()
@@ -434,6 +417,10 @@ def _read_renamed(guess: Guess) -> None:
     for path in guess.table.paths if guess.names.words or guess.names.reading else ():
         for function, calls in guess.calls.items():
             is_outcome = guess.reading.role(path, function) == "outcome"
+            if guess.reading.role(path, function) == "result" and vocabulary.kind_of(function) != "read":
+                for word in filter(str.isdigit, guess.words_of(path, calls)):
+                    if meaning := guess.names.words.get(f"{function}:{guess.table.short_name(path)}:{word}"):
+                        guess.mean(path, word, meaning, function)
             if is_outcome or (guess.is_free(path, function) and _is_renamed(guess, path)):
                 guess.assign([] if is_outcome else [path], "outcome", function)
                 for word in guess.words_of(path, calls):

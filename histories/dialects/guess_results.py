@@ -51,7 +51,8 @@ def result_fields(guess: Guess, function: str, calls: Sequence[Call]) -> list[st
     chosen = guess.first(named, lambda path: _is_result(guess, path, function))
     arguments = guess.reading.fields("expected", function) + guess.reading.fields("argument", function)
     is_echo = guess.has_events or len(arguments) < 2
-    if not chosen and shared and is_echo and _is_result(guess, shared[0], function):
+    is_open = bool(shared) and guess.stated_reading.role(shared[0], function) is None
+    if not chosen and is_open and is_echo and _is_result(guess, shared[0], function):
         guess.assign(shared, "value" if guess.reading.role(shared[0], function) else "result", function)
     return chosen
 

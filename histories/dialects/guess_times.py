@@ -8,12 +8,13 @@ from math import inf
 from statistics import median
 from typing import TYPE_CHECKING, Any
 
+from ..builder import show
 from ..readers.times import UNITS, unit_since_1970
 from . import vocabulary
 from .vocabulary import DURATION, END, START, TIME
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from .guess import Guess
     from .reading import Reading
@@ -53,7 +54,7 @@ def guess_times(guess: Guess) -> None:
 
 
 def _named(guess: Guess, hint: Hint) -> list[str]:
-    def fits(path: str) -> bool:
+    def fits(path: str, holds_times: Callable[[Table, str], bool] = _holds_times) -> bool:
         if guess.is_sealed(path) or not hint.fits(path) or (hint is not DURATION and DURATION.fits(path)):
             return False
         if hint.exactly(path):  # its mistakes are reported
@@ -63,7 +64,7 @@ def _named(guess: Guess, hint: Hint) -> list[str]:
         is_other = vocabulary.ID.fits(path) or vocabulary.VALUE.fits(path) or vocabulary.STATUS.fits(path)
         # "ret" and "response" are results, unless the name also speaks of time.
         is_vague = vocabulary.RESULT.exactly(path) and not _may_end(guess, path)
-        return not is_other and not is_vague and _holds_times(guess.table, path)
+        return not is_other and not is_vague and holds_times(guess.table, path)
 
     def fits_data(path: str) -> bool:
         values = guess.table.column(path)[:SAMPLE]
@@ -73,7 +74,16 @@ def _named(guess: Guess, hint: Hint) -> list[str]:
     # In "request": {"time": ...} the object says which time it is.
     side = {id(START): "request", id(END): "answer"}.get(id(hint))
     inside = [path for path in guess.free(TIME) if vocabulary.side(path) == side and TIME.exactly(path)]
-    return guess.first(guess.free(hint), fits_data) or inside[:1]
+    found = guess.first(guess.free(hint), fits_data) or inside[:1]
+    # A column with a few bad cells keeps its role, so that the error names the first of them.
+    return found or guess.first(
+        () if guess.has_events else guess.free(hint), lambda path: fits(path, _has_bad_cells)
+    )
+
+
+def _has_bad_cells(table: Table, path: str) -> bool:
+    stamps = [each for each in table.stamps(path) if each is not None]
+    return 0 < 2 * sum(isinstance(each, ValueError) for each in stamps) < len(stamps)
 
 
 def _may_end(guess: Guess, path: str) -> bool:
@@ -154,7 +164,11 @@ def _place_the_only_time(guess: Guess, time: str, duration: str) -> None:
         guess.assign([time], role)
         fitting += [role] if _keeps_clients_apart(guess) else []
     guess.assign([time], fitting[0] if len(fitting) == 1 else "time")
-    if len(fitting) != 1:
+    bad = next((at for at, each in enumerate(table.stamps(duration)) if isinstance(each, ValueError)), None)
+    if bad is not None:
+        said = f"{duration} is {show(table.column(duration)[bad])}, expected a duration"
+        guess.problems.append((bad, f"{said}: correct it, or leave it empty if the operation never returned"))
+    elif len(fitting) != 1:
         advice = f"use --map start={time} or --map end={time}"
         guess.problems.append(
             (0, f"{duration} is a duration, but {time} could be the start or the end: {advice}")

@@ -13,7 +13,9 @@ from .guess import Guess
 from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
+from .leftovers import ask_about_leftovers, ask_about_results
 from .questions import find_questions
+from .reading import ANY
 from .records import Record, Table
 from .stated import account_for_stated
 from .translation import Translation
@@ -25,7 +27,7 @@ if TYPE_CHECKING:
     from ..history import History
     from ..keys import Keyed
     from ..readers.names import Names
-    from .reading import Choice
+    from .reading import Choice, Question
 
 
 class Log:
@@ -49,10 +51,19 @@ class Log:
         if not guess.problems:
             guess_values(guess)
             guess_outcomes(guess)
+            guess.apply_options_by_function()
             find_questions(guess)
+            if not guess.is_native:
+                ask_about_leftovers(guess)
         self.reading = guess.reading
-        self.questions = [each for each in guess.questions if each.alternatives]
-        self.functions = list(guess.calls)
+        self.questions = [
+            each
+            for each in guess.questions
+            if each.alternatives and not (each.assumed.ignored and ANY in names.ignored)
+        ]
+        self.functions, self.is_native = list(guess.calls), guess.is_native
+        self.records_by_process: dict[int, list[list[int]]] = {}
+        """That of `Translation`, once the history is made."""
         if names.reading is not None or names.words:
             account_for_stated(guess)
 
@@ -68,6 +79,11 @@ class Log:
     def functions_with(self, path: str, word: str | None = None) -> list[str]:
         """Return the functions whose records have a field, or have a word in it."""
         return self._guess.functions_with(path, word)
+
+    def questions_about_results(self, dropped: Collection[str]) -> list[Question]:
+        """Return the questions about the unchecked results of some functions, named as models name them."""
+        guess = self._guess
+        return [] if guess.is_native or ANY in self.names.ignored else list(ask_about_results(guess, dropped))
 
     def has_dates(self, path: str) -> bool:
         return any(isinstance(each, str | dict) and each for each in self.table.column(path))
@@ -93,6 +109,7 @@ class Log:
         for line, entry in translation.entries():
             builder.add(line, entry)
         history = translation.times.in_order(builder.finish(self._keyed, self._notes, self._data_types))
+        self.records_by_process = translation.records_by_process
         has_lines = (
             len({record.source for record in self.table.records}) == 1
         )  # of several files they are ambiguous

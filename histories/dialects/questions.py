@@ -1,4 +1,4 @@
-"""The last step of a guess: which of the remaining fields may tell an outcome after all.
+"""Weighs which of the fields without a role tell an outcome, by the effects of their calls.
 
 Each word of such a field marks a group of calls. Three other readings of a group compete with "the field is
 harmless": its calls were refused, they were never answered, or they found no value. Each begins with odds
@@ -10,8 +10,11 @@ The effects can't tell in two cases. If a system applies the writes that it refu
 a field that has the shape of a status is always asked about. And the reads of a counter show no single
 addition, so the checker is left to try each group of those.
 
-Fair odds make a `Question`. Only whether a cas matched, and whether a read found a value, is ever taken
-without asking. Writes that vanish whenever a field has some value may well be the bug.
+Only whether a cas matched, and whether a read found a value, is ever taken without asking. Writes that vanish
+whenever a field has some value may well be the bug.
+
+Fair odds make a `Question` only in a file of the native format, whose further fields are notes as a rule. Any
+other log is asked about every field that is left (`leftovers.py`).
 """
 
 from __future__ import annotations
@@ -116,7 +119,7 @@ class _Weighing:
             for each in own.values()
         }
         for function in guess.calls:
-            if _kind(guess, function) == "cas" and (
+            if kind_of_call(guess, function) == "cas" and (
                 guess.reading.fields("compared", function)
                 or any(path in guess.reading.outcomes for path in guess.reading.fields("result", function))
             ):
@@ -130,7 +133,9 @@ class _Weighing:
         """
         guess = self._guess
         for path in guess.free():
-            if (BOOKKEEPING.fits(path) and not _is_named(path)) or guess.table.holds_only_objects(path):
+            if (BOOKKEEPING.fits(path) and not is_named_like_outcome(path)) or guess.table.holds_only_objects(
+                path
+            ):
                 continue
             calls = [call for name, own in guess.calls.items() if guess.is_free(path, name) for call in own]
             words = guess.words_of(path, calls)
@@ -138,7 +143,9 @@ class _Weighing:
             if is_sparse and not _are_rare_texts(guess.answered(path, calls)):
                 continue
             are_addresses = all(vocabulary.ADDRESS.fullmatch(word) for word in words if word)
-            may_tell = _is_named(path) or (len(words) > 1 and not _count_up(guess.table.words(path)))
+            may_tell = is_named_like_outcome(path) or (
+                len(words) > 1 and not _count_up(guess.table.words(path))
+            )
             if may_tell and not are_addresses:
                 self._weigh(path, self._groups(path, is_sparse=is_sparse))
         if self._certain:
@@ -160,13 +167,13 @@ class _Weighing:
                 each for each in ranked if each[0] >= log(ASKED_ODDS) and (each[1] == word or len(own) > 2)
             ]
             alternatives += [
-                _alternative(guess, path, word, meaning, own[word]) for _, word, meaning in likely
+                alternative_for(guess, path, word, meaning, own[word]) for _, word, meaning in likely
             ]
             offered = {each.choice for each in alternatives}
             alternatives += [
                 each for each in self._without_effects(path, kind, groups) if each.choice not in offered
             ]
-        if alternatives:
+        if alternatives and guess.is_native:
             assumed = Choice(ignored=(guess.table.short_name(path),))
             if guess.reading.roles.get(path):  # --ignore would take that role away
                 harmless = {spelling: "ok" for each in alternatives for spelling, _ in each.choice.words}
@@ -184,7 +191,7 @@ class _Weighing:
             else:
                 is_open = len(own) > 1 and word not in groups.get("read", {}) and self._add_to_counter(calls)
             for meaning in ("mismatch" if kind == "cas" else "fail", "info") if is_open else ():
-                alternative = _alternative(self._guess, path, word, meaning, calls)
+                alternative = alternative_for(self._guess, path, word, meaning, calls)
                 yield alternative if success is not None else alternative._replace(only_excuses=True)
 
     def _word_of_success(self, groups: Groups) -> str | None:
@@ -213,11 +220,15 @@ class _Weighing:
             if is_used and any(self._found_value(call) for call in reads.get(word, ())):
                 continue  # a read with this word returned a value
             is_special = is_cas_only and word != "" and all(word not in words for words in elsewhere)
-            if len(own) == 1 and not is_special and not (word in NO and _is_named(path) and kind != "read"):
+            if (
+                len(own) == 1
+                and not is_special
+                and not (word in NO and is_named_like_outcome(path) and kind != "read")
+            ):
                 continue
             others = [call for each, rest in own.items() if each != word for call in rest]
             says_no = FLAGS["refused"].fits(path) or word not in (*YES, "")
-            is_suggested = (_is_named(path) and word in NO) or (is_cas_only and says_no)
+            is_suggested = (is_named_like_outcome(path) and word in NO) or (is_cas_only and says_no)
             is_rare = len(calls) <= RARE * (len(calls) + len(others)) or len(others) <= 1
             first = NAMED_ODDS if is_suggested else RARE_ODDS if is_rare else ODDS
             for meaning, evidence in self._evidence(kind, calls, others, reads.get(word, ())):
@@ -235,7 +246,9 @@ class _Weighing:
     def _groups(self, path: str, *, is_sparse: bool) -> Groups:
         guess, words = self._guess, self._guess.table.words(path)
         kinds = {
-            function: _kind(guess, function) for function in guess.calls if guess.is_free(path, function)
+            function: kind_of_call(guess, function)
+            for function in guess.calls
+            if guess.is_free(path, function)
         }
         groups: Groups = {}
         for call in self._successful:
@@ -277,18 +290,19 @@ class _Weighing:
             guess.assign([path], "outcome", function)
             for each in guess.words_of(path, guess.calls[function]):
                 guess.mean(path, each, meaning if each == word or (each and word == ANY) else "ok", function)
-        said = _alternative(guess, path, word, meaning, calls).words
+        said = alternative_for(guess, path, word, meaning, calls).words
         guess.remarks.append(f"the reads and writes show that {said}")
 
 
-def _kind(guess: Guess, function: str) -> str:
+def kind_of_call(guess: Guess, function: str) -> str:
+    """Return "read", "cas" for any conditional write, or "write"."""
     kind = vocabulary.kind_of(function)
     return (
         kind if kind in ("read", "cas") else "cas" if guess.reading.fields("version", function) else "write"
     )
 
 
-def _is_named(path: str) -> bool:
+def is_named_like_outcome(path: str) -> bool:
     return any(
         hint.fits(path) for hint in (COUNT, STATUS, ERROR, FLAGS["applied"], FLAGS["success"])
     ) and not (BOOKKEEPING.parts & set(vocabulary.parts(path)))
@@ -316,7 +330,8 @@ def _are_slow(calls: Sequence[Call], others: Sequence[Call]) -> bool:
     )
 
 
-def _alternative(guess: Guess, path: str, word: str, meaning: str, calls: Sequence[Call]) -> Alternative:
+def alternative_for(guess: Guess, path: str, word: str, meaning: str, calls: Sequence[Call]) -> Alternative:
+    """Return the reading in which a word of a field has a meaning for the functions of some calls."""
     name, functions = guess.table.short_name(path), sorted({call.function for call in calls})
     having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")
     what = {

@@ -31,6 +31,9 @@ ROLES = {
     "expected": "what a cas compares with",
     "compared": "what a cas found; it matched if that is what it expected",
     "result": "what was returned",
+    "previous": "the value that a write, a delete or a cas found; for an addition, the total before it",
+    "total": "the total after an addition",
+    "exchange": "the argument in an invocation, and the previous value in its completion",
     "value": "the argument of a write, and the result of a read",
     "version": "the version that a put expects, or that a get returns",
     "if-absent": "a flag that makes a put succeed only if the key has no value",
@@ -39,7 +42,11 @@ ROLES = {
     "mark": "one of splitbrain's own marks, such as final",
     "none": "it says nothing about the data",
 }
-PARTS = {"value": ("argument", "result"), "function-event": ("function", "event")}
+PARTS = {
+    "value": ("argument", "result"),
+    "exchange": ("argument", "previous"),
+    "function-event": ("function", "event"),
+}
 """The roles that consist of two others."""
 MEANINGS = {
     "invoke": "it began",
@@ -127,3 +134,5 @@ class Question(NamedTuple):
     assumed: Choice
     """States what the reading assumes."""
     alternatives: tuple[Alternative, ...]
+    is_required: bool = False
+    """Whether no verdict is given without an answer. Otherwise none is given that an alternative reverses."""

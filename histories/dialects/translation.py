@@ -7,7 +7,7 @@ Fields without a role stay with their operation as `unread`.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..builder import FINAL_MARKS, NEMESIS, show
 from ..errors import Convention, Doubt
@@ -24,6 +24,7 @@ from .guess_frame import functions_of
 from .guess_times import stamps_of
 from .reading import ANY, PUT_IF_ABSENT, ROLES, SKIP, VERSIONED_PUT
 from .records import FLAG_WORDS, word_of
+from .replaced import ANSWERS_OF, with_checked_answers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from .reading import Reading
     from .records import Record, Table
 
+Said: TypeAlias = tuple[str, str, str]
+"""A meaning, with the field and the word that have it."""
 PRECEDENCE = ("invoke", SKIP, "info", "fail", "absent", "mismatch", "error", "ok")
 """Of the meanings that the fields of one record have, the first holds."""
 ZERO_WORDS = ("", "false", "0")
@@ -43,12 +46,14 @@ class Outcomes:
     def __init__(self, table: Table, reading: Reading) -> None:
         self._reading = reading
         self._columns = {path: table.words(path) for path in reading.outcomes if path in table.paths}
-        self._known: dict[tuple[str, ...], tuple[str, str, str]] = {}
+        self._known: dict[tuple[str, ...], tuple[Said, ...]] = {}
 
-    def of(self, number: int | None, function: str) -> tuple[str, str, str]:
+    def of(self, number: int | None, function: str) -> Said:
         """Return the meaning of a record, and the field and the word that gave it."""
-        if number is None:
-            return "info", "", ""
+        return ("info", "", "") if number is None else self.said(number, function)[0]
+
+    def said(self, number: int, function: str) -> tuple[Said, ...]:
+        """Return what each field of a record says, beginning with what holds."""
         words = (function, *(column[number] for column in self._columns.values()))
         if words not in self._known:
             said = [
@@ -57,11 +62,11 @@ class Outcomes:
                 if self._reading.role(path, function) not in (None, "none")
                 if (meaning := self._reading.meaning(path, word, function))
             ]
-            self._known[words] = min(said, key=_rank, default=("ok", "", ""))
+            self._known[words] = tuple(sorted(said, key=_rank)) or (("ok", "", ""),)
         return self._known[words]
 
 
-def _rank(said: tuple[str, str, str]) -> tuple[float, bool]:
+def _rank(said: Said) -> tuple[float, bool]:
     meaning, _, word = said
     yields = meaning in ("absent", "mismatch") and word in ZERO_WORDS
     return PRECEDENCE.index("error") + 0.5 if yields else PRECEDENCE.index(meaning), word in ZERO_WORDS
@@ -95,6 +100,8 @@ class Translation:
         self.clients, self.times = Clients(), Times()
         self.remarks: list[str] = []
         self.by_line = False
+        self.records_by_process: dict[int, list[list[int]]] = {}
+        """The numbers of the records of each operation, in the order of a process's invocations."""
         stamps = [path for role in ("start", "end", "time") for path in reading.fields(role)]
         self._sizes = {role: self._size(role) for role in ("start", "end", "time")}
         self.has_units = bool(stamps) and all(path in reading.units for path in stamps)
@@ -112,7 +119,11 @@ class Translation:
         self.remarks += settle_spellings(rows)
         self.clients.number(rows)
         self.by_line = len({row.line for row in rows}) == len(rows)
-        yield from self._operations(rows) if self.is_whole else self._events(rows)
+        entries = self._operations(rows) if self.is_whole else self._events(rows)
+        if any(layout.fields["previous"] or layout.fields["total"] for layout in self._layouts.values()):
+            roles = {function: layout.fields for function, layout in self._layouts.items()}
+            entries = with_checked_answers(entries, roles, self.remarks)
+        yield from entries
         if self._assumed:
             reasons = ", ".join(f"{count:,} {why}" for why, count in self._assumed.most_common(5))
             total = self._assumed.total()
@@ -177,9 +188,8 @@ class Translation:
             found["value"] = named if is_object else next(iter(given.values()), None)
             found |= {"expected": fields.get(own["expected"][0])} if own["expected"] else {}
         if meaning != "invoke":
-            found["result"] = next(
-                (fields[path] for path in own["result"] if fields.get(path) is not None), None
-            )
+            answers = own["previous"] or own["total"] or own["result"]
+            found["result"] = next((fields[path] for path in answers if fields.get(path) is not None), None)
         return found
 
     def _spellings(self, record: Record, function: str) -> dict[str, str]:
@@ -189,7 +199,7 @@ class Translation:
             "key": "key",
             "value": "argument",
             "expected": "expected",
-            "result": "result",
+            "result": "previous" if own["previous"] else "total" if own["total"] else "result",
         }
         return {
             name: texts[own[role][0]]
@@ -239,6 +249,8 @@ class Translation:
                 running.add(row.fields["process"])
                 yield self._invocation(row, self.times.place(stamp))
             else:
+                if row.fields["process"] in running:
+                    self.records_by_process[row.fields["process"]][-1].append(row.number)
                 running.discard(row.fields["process"])
                 yield self._completion(row, self.times.place(stamp))
 
@@ -273,6 +285,7 @@ class Translation:
         record, layout = self._table.records[row.number], self._layout(row.function)
         function, value = self._begun(row)
         self._expected[row.fields["process"]] = row.fields.get("expected")
+        self.records_by_process.setdefault(row.fields["process"], []).append([row.number])
         entry = {"process": row.fields["process"], "type": "invoke", "value": value, "time": time}
         entry |= {"f": function} if function else {}
         entry |= {"key": row.fields["key"]} if "key" in row.fields else {}
@@ -322,20 +335,26 @@ class Translation:
                 "type": "fail" if meaning == "fail" else "info",
                 "value": None if self.is_whole else result,
             }
-        if versions and row.is_read:
-            version = record.fields.get(versions[0])
-            is_blank = meaning == "absent" or (not version and result in ("", None))
-            return {"type": "ok", "value": [0, None] if is_blank else [version, result]}
-        if versions:  # a put to a missing key tells the version, which is 0
-            return {"type": "ok", "value": 0 if meaning == "absent" else None, "applied": meaning == "ok"}
-        is_conditional = kind == "cas" or bool(self._layout(row.function).fields["if-absent"])
-        compared = self._layout(row.function).fields["compared"]
+        if versions:
+            return _versioned_answer(record.fields.get(versions[0]), result, meaning, is_read=row.is_read)
+        own = self._layout(row.function).fields
+        if own["previous"] or own["total"]:  # `replaced.py` goes on from here
+            is_refused = meaning == "mismatch" and kind != "cas"
+            applied = meaning == "ok" or (meaning == "absent" and kind != "cas")
+            return {
+                "type": "fail" if is_refused else "ok",
+                "value": result,
+                "applied": applied,
+                ANSWERS_OF: row.function,
+            }
+        is_conditional, compared = kind == "cas" or bool(own["if-absent"]), own["compared"]
         if compared and record.fields.get(compared[0]) != self._expected.get(row.fields["process"]):
             return {"type": "ok", "value": None, "applied": False}
         if meaning == "mismatch" or (meaning == "absent" and is_conditional):
             is_native = record.fields.get("applied") is False
             is_refused = not (is_conditional or is_native) and kind in ("write", "insert", "lock", "delete")
-            echo = result if result == row.fields.get("value", result) else None
+            is_echo = result == row.fields.get("value", result) and not own["expected"]
+            echo = result if is_echo else None
             return {"type": "fail"} if is_refused else {"type": "ok", "value": echo, "applied": False}
         if (
             is_conditional
@@ -344,6 +363,14 @@ class Translation:
         ):
             result = None  # an echo of the new value, or what was found
         return {"type": "ok", "value": result}
+
+
+def _versioned_answer(version: Any, result: Any, meaning: str, *, is_read: bool) -> dict[str, Any]:
+    if is_read:
+        is_blank = meaning == "absent" or (not version and result in ("", None))
+        return {"type": "ok", "value": [0, None] if is_blank else [version, result]}
+    # A put to a missing key tells the version, which is 0.
+    return {"type": "ok", "value": 0 if meaning == "absent" else None, "applied": meaning == "ok"}
 
 
 def _scaled(stamp: float, size: int) -> float:
@@ -385,7 +412,7 @@ def _layout_of(table: Table, reading: Reading, function: str) -> _Layout:
         if not table.holds_only_objects(path) and not any(path.startswith(f"{each}.") for each in values)
     ]
     shared = frozenset(path for path, roles in reading.roles.items() if set(roles.values()) != {"none"})
-    return _Layout(fields, unread, shared, *(_richer_object(table, names, hints) for names, hints in _WHOLES))
+    return _Layout(fields, unread, shared, *whole_objects(table))
 
 
 _WHOLES = (
@@ -405,6 +432,11 @@ _WHOLES = (
     ),
 )
 """The names of a request and of an answer, and the fields that it has if it holds just a value."""
+
+
+def whole_objects(table: Table) -> list[str | None]:
+    """Return the request and the answer that a user's model gets whole, where they hold more than a value."""
+    return [_richer_object(table, names, hints) for names, hints in _WHOLES]
 
 
 def _richer_object(table: Table, names: tuple[str, ...], hints: tuple[vocabulary.Hint, ...]) -> str | None:

@@ -107,7 +107,7 @@ RESULT = _hint(
 )
 EXPECTED = _hint("old expected expect compare prev from", "old expected expect exp compare cmp prev previous")
 NEW = _hint("new swap next desired update to", "new next desired")
-TRANSFER = _hint("from to amount")
+TRANSFER = _hint("from to amount accounts")
 VERSION = _hint("version")
 TOKEN = _hint("", "token fence fencing")
 IF_ABSENT = _hint("ifabsent ifnotexists nx onlyifabsent createonly ifmissing ifnonematch")
@@ -137,9 +137,45 @@ BOOKKEEPING = _hint(
     " duration elapsed took",
 )
 """Fields that say who answered and how fast. A fault of one node is a violation, and no other reading."""
+NODE_OR_KEY = _hint("peer member target host address region zone")
+"""Harmless names that are also given to what a store keeps, such as the peers of a registry."""
 NODE_ROLE = _hint("", "leader follower primary secondary master replica standby")
 ADDRESS = re.compile(r"(?i)(n|s|node|server|srv|host|replica|peer)[-_ ]?\d+|.*:\d{2,5}/?|\d+(\.\d+){3}")
 """What the names of nodes look like."""
+
+WHO_AND_WHEN = _set(
+    "node server served host hostname leader follower member replica peer endpoint addr address port via"
+    " region zone az dc datacenter shard coordinator target client thread worker goroutine process pid tid"
+    " session conn connection trace span correlation term attempt attempts retry retries retried tries hops"
+    " latency duration dur elapsed took rtt time timestamp ts clock ns us ms nanos micros millis at level"
+    " severity logger caller nemesis fault"
+)
+QUALIFIERS = _set(
+    "id name by from to is count num number index idx ip url role hint s sec secs seconds nano micro milli"
+    " wall mono monotonic unix utc iso epoch start started end ended begin call return invoke complete"
+    " completed finished logged sent received request req response resp op log remote local raft contacted"
+    " current"
+)
+SERIALS = _set("id seq seqno sequence index idx op operation request req uuid number num no")
+
+
+def _parts_of_name(path: str) -> set[str]:
+    """Return the parts of a field's name. In `node.id` the object around it belongs to the name."""
+    outer, _, name = path.rpartition(".")
+    own = {part for part in parts(name) if not part.isdigit()}
+    return own | set(parts(last_name(outer))) if own <= QUALIFIERS else own
+
+
+def is_harmless(path: str) -> bool:
+    """Return whether all of a name says who answered, when or how fast. `node_status` may say more."""
+    own = _parts_of_name(path)
+    return not own.isdisjoint(WHO_AND_WHEN) and own <= WHO_AND_WHEN | QUALIFIERS
+
+
+def is_serial_number(path: str) -> bool:
+    own = set(parts(last_name(path)))
+    return bool(own) and own - WHO_AND_WHEN <= SERIALS and not own.isdisjoint(SERIALS)
+
 
 REQUESTS = _set("input in request req op operation f action command cmd call args params arguments")
 ANSWERS = _set("output out response resp res result ret reply return answer outcome")
@@ -228,14 +264,16 @@ WORDS = {word: meaning for meaning, words in _WORDS.items() for word in words.sp
 """What a status says. An error alone doesn't mean that nothing happened."""
 NO_ERROR = _set("<nil> nil null none ok success noerror false 0")
 TIMEOUT = re.compile(r"(?i)time.?out|timed.?out|deadline|^elapsed\b")
+LOST_ANSWER = re.compile(
+    rf"{TIMEOUT.pattern}|reset|closed|broken.?pipe|\beof\b|disconnect|lost|interrupt|cancel|indefinite"
+    r"|indeterminate|ambiguous|maybe|crash|^unknown$|\b504\b"
+)
+"""Errors that say that no answer came, and so can't be refusals."""
 NO_ANSWER = re.compile(
-    rf"{TIMEOUT.pattern}|reset|closed|broken.?pipe|\beof\b|connect|lost|interrupt|cancel|indefinite"
-    r"|indeterminate|ambiguous|unavailable|unreachable|leader|quorum|network|socket|i/o|ioexception|maybe"
-    r"|crash|^unknown$|\b5\d\d\b"
+    rf"{LOST_ANSWER.pattern}|connect|unavailable|unreachable|leader|quorum|network|socket|i/o|ioexception"
+    r"|\b5\d\d\b"
 )
 """Errors that are about the connection or the cluster, and say nothing about the data."""
-REFUSAL = re.compile(r"(?i)^429$|connection.?refused")
-"""Errors that come before a server has looked at the request."""
 NO_VALUE = re.compile(
     r"(?i)(.*[:.=] ?)?(err|http)?[ _]?(404 ?)?"
     r"((key|value|item|object|entry|record|row|document)( \S+)?[ _]?)?"

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 MAPPABLE = (
     *("process", "type", "f", "key", "value", "expected", "result", "start", "end", "time", "duration"),
-    *("error", "unknown", "applied", "found", "version", "if-absent"),
+    *("error", "unknown", "applied", "found", "version", "if-absent", "outcome", "previous", "total"),
 )
 """What `--map` can name."""
 
@@ -49,7 +49,11 @@ def joined(pairs: Collection[tuple[str, str]]) -> dict[str, str]:
     """Return the pairs of `--map` by our name. A key or a flag that is named twice has both fields."""
     fields: dict[str, str] = {}
     for own, theirs in pairs:
-        earlier = fields[own].split("+") if own in ("key", "applied", "found") and fields.get(own) else []
+        earlier = (
+            fields[own].split("+")
+            if own in ("key", "applied", "found", "outcome", "previous") and fields.get(own)
+            else []
+        )
         fields[own] = "+".join(dict.fromkeys([*earlier, *theirs.split("+")]))
     return fields
 

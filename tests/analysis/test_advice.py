@@ -177,7 +177,7 @@ def test_a_field_that_only_additions_have_may_excuse_a_counter(check):
     code, said = check(whole(*adds, {"op": "read", "value": 1}))
     assert (code, "--rename add:fate:shed=fail" in said) == (2, True)
     logs = [whole(*adds, {"op": "read", "value": read}) for read in (5, 3)]
-    assert [check(log, options="--initial 0")[0] for log in logs] == [0, 1]
+    assert [check(log, options="--initial 0 --ignore fate")[0] for log in logs] == [0, 1]
 
 
 def test_a_read_of_another_tenants_value_does_not_disprove_the_key(check):

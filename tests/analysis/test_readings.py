@@ -41,29 +41,9 @@ def saved(folder, lines):
 STALE = [("put", "a"), ("put", "b"), ("get", "a")]
 
 
-@pytest.mark.parametrize(
-    "extra",
-    [
-        lambda at: {"zork": at % 3 == 0},
-        lambda at: {"zork": f"n{at % 3}"},
-        lambda at: {"zork": at},
-        lambda _: {"zork": False},
-        lambda at: {"state": "leader" if at % 4 else "follower"},
-        lambda at: {"note": "retried after a timeout"} if at % 3 == 1 else {},
-        lambda at: {"last_error": "timeout"} if at % 3 == 0 else {},
-        lambda _: {"timeout": 1},
-    ],
-    ids=["flag", "node", "unique", "constant", "state", "note", "earlier-error", "option"],
-)
-@pytest.mark.parametrize("valid", [True, False])
-def test_a_field_that_does_not_bear_on_the_results_casts_no_doubt(extra, valid):
-    lines = [line | extra(at) for at, line in enumerate(rows(*pairs(8), *([] if valid else STALE)))]
-    assert splitbrain.check(lines).valid is valid
-
-
 def test_a_node_that_loses_its_writes_is_a_violation_and_no_other_reading():
-    calls = [each for n in range(5) for each in (("put", n), ("put", 10 + n, {"zork": "n3"}), ("get", n))]
-    assert splitbrain.check(rows(*calls, zork="n1")).valid is False
+    calls = [each for n in range(5) for each in (("put", n), ("put", 10 + n, {"node": "n3"}), ("get", n))]
+    assert splitbrain.check(rows(*calls, node="n1")).valid is False
 
 
 DOUBTFUL = {

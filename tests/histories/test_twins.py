@@ -12,7 +12,7 @@ import splitbrain
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.analysis.shown_reading import shown_reading
 
-from .twins import advised, judge, questions_in, true_answers, write_twin
+from .twins import answered, judge, questions_in, write_twin
 
 HARD = {
     75: "a flag that another field explains",
@@ -39,15 +39,8 @@ SEEDS = [
 ]
 
 
-def is_settled_by(options, twin):
-    try:
-        return not questions_in(splitbrain.check(twin.log, **options).reason)
-    except splitbrain.HistoryError as error:  # a false answer may make a success of a call that never ended
-        return "was answered, but its end is empty" in str(error)
-
-
 @pytest.mark.parametrize("seeds", SEEDS)
-def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp_path):
+def test_no_dialect_gets_the_opposite_verdict_and_true_answers_give_the_right_one(seeds, tmp_path):
     fates = Counter()
     for seed in seeds:
         twin = write_twin(seed, tmp_path)
@@ -55,27 +48,22 @@ def test_no_dialect_gets_the_opposite_verdict_and_most_need_no_option(seeds, tmp
         fates[fate] += 1
         assert fate != "opposite", (seed, said)
         assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
-        for options in advised(said) if fate == "unknown" else ():
-            assert is_settled_by(options, twin), (seed, options)
         if fate == "unknown":
-            assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid, (seed, said)
-    assert fates["right"] >= 0.9 * len(seeds)
+            assert answered(twin).valid is twin.valid, (seed, said)
+    assert fates["refused"] <= 0.05 * len(seeds)
 
 
 @pytest.mark.parametrize("seed", ASKED, ids=ASKED.values())
 def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
     twin = write_twin(seed, tmp_path)
-    fate, said = judge(twin)
-    assert fate == "unknown"
-    assert splitbrain.check(twin.log, **true_answers(twin, said)).valid is twin.valid
+    assert judge(twin)[0] == "unknown"
+    assert answered(twin).valid is twin.valid
 
 
 def test_the_answer_about_one_field_settles_no_other_field(tmp_path):
     _, said = judge(write_twin(2408, tmp_path))
-    assert sorted(questions_in(said)) == [
-        [[("--map", "key=paxido")], [("--ignore", "paxido")]],
-        [[("--rename", f"cas:qiduqo:false={meaning}")] for meaning in ("mismatch", "info", "ok")],
-    ]
+    fields = [set(re.findall("paxido|pool|qiduqo", str(question))) for question in questions_in(said)]
+    assert fields == [{"paxido"}, {"pool"}, {"qiduqo"}]
 
 
 @pytest.mark.parametrize("seeds", SEEDS[:2])

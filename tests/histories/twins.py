@@ -15,7 +15,7 @@ import sys
 import tempfile
 from collections import Counter
 from datetime import UTC, datetime
-from itertools import chain, product
+from itertools import chain
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
@@ -326,16 +326,23 @@ def questions_in(reason):
     return questions
 
 
-def advised(reason):
-    """Return the options of `splitbrain.check` for each way to answer all questions of an unknown verdict."""
-    return [_options(answers) for answers in product(*questions_in(reason)) if answers]
+def answered(twin):
+    """Return the verdict after the true answers. One about a field may lead to a question about its words."""
+    reasons = []
+    verdict = splitbrain.check(twin.log)
+    while verdict.valid == "unknown" and len(reasons) < 2:
+        reasons.append(verdict.reason)
+        verdict = splitbrain.check(twin.log, **true_answers(twin, *reasons))
+    return verdict
 
 
-def true_answers(twin, reason):
+def true_answers(twin, *reasons):
     """Return the options of the answers that are true of the twin, each whole, as a user would copy it."""
     reading = tomlkit.loads(twin.reading.read_text())
-    answers = [answer for question in questions_in(reason) for answer in question]
-    answers += map(_pairs, re.findall(r"\((--.*?)\)", reason.partition("Open: whether")[2]))
+    answers = []
+    for reason in reasons:
+        answers += [answer for question in questions_in(reason) for answer in question]
+        answers += map(_pairs, re.findall(r"\((--.*?)\)", reason.partition("Open: whether")[2]))
     return _options(answer for answer in answers if all(_is_true(reading, *pair) for pair in answer))
 
 
@@ -359,9 +366,16 @@ def _is_true(reading, flag, text):
     left, _, right = text.rpartition("=")
     field = re.split(r"[.+]", right)[-1]  # of a key, the part that is asked about
     if flag == "--ignore":
-        return set(roles[field].values()) == {"none"}
+        function, _, field = field.rpartition(":")
+        own = roles[field].get(reading["functions"].get(function, function), "none")
+        only_succeeds = set(meanings.get(field, {}).values()) == {"ok"}
+        return only_succeeds or (
+            own == "none" if function else set(roles[field].values()) <= {"none", "time"}
+        )
     if flag == "--map":
-        return left in roles[field].values() or FLAGS.get(left) in meanings.get(field, {}).values()
+        return {"process": "client"}.get(left, left) in roles[field].values() or FLAGS.get(
+            left
+        ) in meanings.get(field, {}).values()
     *where, word = left.split(":")
     named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
     return any(each.get(word) == right for each in named)
@@ -390,6 +404,7 @@ if __name__ == "__main__":
             except (splitbrain.HistoryError, splitbrain.UsageError) as error:
                 told = str(error)
             counts[fate] += 1
-            if fate != "right" or told:
+            counts["right once answered"] += fate == "unknown" and answered(drawn).valid is drawn.valid
+            if fate in ("opposite", "refused") or told:
                 print(number, drawn.valid, fate, said[:200], told)  # noqa: T201
     print(dict(counts))  # noqa: T201

@@ -1,8 +1,9 @@
 """The alternatives that come from the open fields of a log, and the question that settles them.
 
-The reader lists the other readings that fit the data (`histories/dialects/questions.py`). Each is made by
-reading the log again with the very options that the verdict would advise. An unknown verdict names every open
-field at once.
+The reader lists the other readings of a log (`histories/dialects/leftovers.py`). While a field is
+unexplained, there is no verdict. Any other question withholds a verdict only if an answer would reverse it,
+which is tried by reading the log again with the very options that the verdict would advise. An unknown
+verdict names every open field at once.
 """
 
 from __future__ import annotations
@@ -15,11 +16,13 @@ from splitbrain.checkers.values import listed, show_name
 from splitbrain.histories import HistoryError
 from splitbrain.histories.dialects.reading import Alternative as Answer
 from splitbrain.histories.dialects.reading import Choice
+from splitbrain.histories.errors import DroppedResults
 from splitbrain.histories.history import OK
 
 from ...errors import UsageError
 from ..loading import interpreted
-from .engine import Alternative, reconsider
+from ..observations import unjudged_results
+from .engine import Alternative, reconsider, withdrawn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -45,12 +48,39 @@ def try_other_readings(
     `stated` are the caller's options, and `prepare` makes a case of another reading's history.
     """
     log, remarks = case.history.log, _name_unread(case.history)
-    if log is None or not log.questions:
+    if log is None:
+        return result, remarks
+    questions = [*log.questions, *log.questions_about_results(_unchecked_functions(case))]
+    if not questions:
         return result, remarks
     if result.valid == "unknown":
-        return replace(result, reason=f"{result.reason} {_open_fields(log.questions)}"), remarks
+        return replace(result, reason=f"{result.reason} {_open_fields(questions)}"), remarks
+    if required := [each for each in questions if each.is_required]:
+        return withdrawn(result, _unexplained(result, log, required, questions)), []
     result, said = reconsider(result, case, partial(_other_readings, log, stated, prepare))
     return result, remarks + said
+
+
+def _unchecked_functions(case: Case) -> list[str]:
+    """Return the functions whose results the reader dropped, or a model that nobody chose doesn't look at."""
+    dropped = [each.function for each in case.history.notes if isinstance(each, DroppedResults)]
+    return [*dropped, *(() if case.options.states_model else unjudged_results(case.history, case.model))]
+
+
+def _unexplained(
+    result: CheckResult, log: Log, required: Sequence[Question], questions: Sequence[Question]
+) -> str:
+    """Return the reason of a verdict that is withheld because of fields without a meaning."""
+    names = list(dict.fromkeys(show_name(log.table.short_name(each.path)) for each in required))
+    fields = f"the field {names[0]} was" if len(names) == 1 else f"the fields {listed(names)} were"
+    others = [each for each in questions if not each.is_required and result.valid is True]
+    advice = _advice([*required, *others], ())
+    if result.valid is True:
+        return f"The history would be VALID, but {fields} not understood, and may show a violation. {advice}"
+    return (
+        f"The history would be INVALID, but {fields} not understood, and may explain the violation."
+        f" {advice} As it was read: {result.reason}"
+    )
 
 
 def _other_readings(

@@ -168,6 +168,19 @@ def _timeouts(case: Case) -> Proposal | None:
     return Proposal(words, "--rename fail=info", outcomes.as_unknown)
 
 
+def _named_locks(case: Case) -> Proposal | None:
+    """Propose that the values of locks, which no model of a lock looks at, are their names."""
+    history, names = case.history, case.history.values
+    if set(case.model.functions) != {"acquire", "release"} or case.options.keyed != "auto" or history.tested:
+        return None
+    if history.keyed or not all(type(each) in (str, int) for each in names) or len(set(names)) < 2:
+        return None
+    if all(str(each.value).endswith(str(each.client or each.process)) for each in history):
+        return None  # they name the holders
+    words = "its values name different locks (if they don't, use --keyed no)"
+    return Proposal(words, "--map key=value", values.keyed_by_value)
+
+
 def _other_model(case: Case) -> Proposal | None:
     guessed, history = case.model, case.history
     if case.options.states_model or not guessed.alike:
@@ -262,6 +275,7 @@ TABLE = (
     Interpretation("numbers", _numbers, of_values=True, apply=_apply_if("text", values.as_numbers)),
     Interpretation("null", _null, of_values=True, apply=values.with_null),
     Interpretation("", _timeouts),
+    Interpretation("", _named_locks),
     Interpretation("model", _other_model),
     Interpretation("numbers", _values_not_logged, of_values=True),
 )

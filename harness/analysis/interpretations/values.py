@@ -90,15 +90,18 @@ def as_numbers(history: History) -> History:
 
 
 def null_word(history: History) -> str | None:
-    """Return the text, or -1, that was read but never written, if there is exactly one.
+    """Return the text, or -1 or a queue's 0, that was read but never written, if there is exactly one.
 
     Whether it stands for "no value" shows when the history is checked again: it must come only where nothing
     is stored.
     """
+    # A register that reads 0 more likely began with it.
+    is_queue = history.log is not None and not {"dequeue", "pop", "poll"}.isdisjoint(history.functions)
+    numbers = ("-1", -1, "0", 0) if is_queue else ("-1", -1)
 
     def words(value: Any) -> Iterator[str]:
         for each in value if isinstance(value, list) else [value]:
-            if (isinstance(each, str) and not NUMBER.fullmatch(each)) or each in ("-1", -1):
+            if (isinstance(each, str) and not NUMBER.fullmatch(each)) or each in numbers:
                 yield _as_text(each)
 
     read = {word for _, found in _accesses(history) if found is not None for word in words(found)}
@@ -134,6 +137,12 @@ def as_reads_of_null(history: History, reads: Collection[int]) -> History:
     for index in reads:
         status[index] = OK
     return replace(history, status=status)
+
+
+def keyed_by_value(history: History) -> History:
+    """Return the history with each operation's value, a number or a text, as its key."""
+    numbers = {value: number for number, value in enumerate(dict.fromkeys(history.values))}
+    return replace(history, keys=list(numbers), key=array("q", map(numbers.__getitem__, history.values)))
 
 
 def _as_text(value: Any) -> str:

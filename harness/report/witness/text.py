@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 HEADS = ("time", "node", "process", "client", "position", "line")
 MIN_LABEL_COLUMNS = 24
 MAX_LOG_LINES = 12
+MAX_QUOTED_LINES = 10
 BAR_END_CHARS = len("|--  --|") - 1
 
 
@@ -39,6 +40,13 @@ class Limits(NamedTuple):
 
 def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int | None = None) -> list[str]:
     """Return the lines of a witness. To fit `max_lines`, what is furthest from the violation is left out."""
+    shown = witness.quoted if max_lines is None else witness.quoted[:MAX_QUOTED_LINES]
+    more = [f"{GAP}(--verbose shows {len(witness.quoted) - len(shown):,} more)"] * (shown != witness.quoted)
+    quoted = ["", "As the file has them:", *(GAP + line for line in shown), *more] if shown else []
+    return [*_fitted(witness, width, max_lines), *quoted]
+
+
+def _fitted(witness: Witness, width: int, max_lines: int | None) -> list[str]:
     limits = Limits()
     lines = _render(witness, width, limits, verbose=max_lines is None)
     if max_lines is not None and len(lines) > max_lines and any(each.steps for each in witness.operations):

@@ -112,6 +112,8 @@ class Witness(NamedTuple):
     """Whether positions are shown. They mean nothing in a table, unless a sentence refers to them."""
     is_open: bool = False
     """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
+    quoted: Sequence[str] = ()
+    """The operations as their file has them, if its reading was guessed."""
 
     def graph(self) -> nx.DiGraph[int]:
         """Return the graph from which the pictures, DOT and GraphML are made (see `witness_graph`).
@@ -200,6 +202,9 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         where += f" The next fault was {later[0].text} at {clock(later[0].began)}."
     where = " ".join(filter(None, (where, printable(context.get("size", "")))))
     plain = not operations and "notes" not in evidence
+    quoted = [
+        line for each in operations or cited for line in placed.get(each.position, {}).get("quoted", ())
+    ]
     return Witness(
         kind=printable(str(violation.get("kind"))),
         summary=summary,
@@ -214,6 +219,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         story=story,
         details=list(_details(evidence, mentioned)) if plain else [],
         key=evidence.get("key"),
+        quoted=list(dict.fromkeys(map(printable, quoted))),
         by_position=any(each.line is None for each in events)
         or bool(mentioned & {"position", "transaction"}),
     )

@@ -1,0 +1,90 @@
+"""Quotes operations as their log has them. Beside a witness, that shows a field that was misread."""
+
+from __future__ import annotations
+
+import json
+from bisect import bisect_left
+from collections import Counter
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..errors import HistoryError
+from ..readers.source import Source
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ..history import History
+    from .records import Record
+
+OF_LINES = ("jsonl", "log", "csv", "edn")
+"""The formats in which a record usually is a line."""
+MAX_CHARS = 400
+
+
+def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
+    """Return the lines of the operations that were invoked at some positions, each after a table's header.
+
+    Nothing is quoted unless the reading was guessed. A record that is not one line of a file that can be read
+    again is written as JSON.
+    """
+    log = history.log
+    if log is None or log.is_native:
+        return {}
+    found = {}
+    for position in positions:
+        index = bisect_left(history.invoke, position)
+        process = history.process[index]
+        # Other interpretations reorder operations, but not those of one process.
+        own = log.records_by_process.get(process, [])
+        if len(own) == history.process.count(process):
+            found[position] = [
+                log.table.records[each] for each in own[history.process[:index].count(process)]
+            ]
+    places = Counter((record.source, record.line) for record in log.table.records)
+    texts, headers = dict[tuple[str, int], str](), dict[str, list[str]]()
+    for source in (
+        {record.source for records in found.values() for record in records} if log.format in OF_LINES else ()
+    ):
+        first = next(record for record in log.table.records if record.source == source)
+        wanted = {record.line for records in found.values() for record in records}
+        lines = _lines_of(source, wanted.union(range(1, first.line) if log.format == "csv" else ()))
+        texts |= {(source, line): text for line, text in lines.items() if places[source, line] == 1}
+        name = next(iter(first.fields))
+        headers[source] = [f"{n}: {text}" for n, text in lines.items() if n < first.line and name in text][
+            -1:
+        ]
+    has_several = len({source for source, _ in places}) > 1
+
+    def line_of(record: Record) -> str:
+        text = texts.get((record.source, record.line), "")
+        text = text if text and text.count("{") == text.count("}") else as_json(record)
+        name = f"{Path(record.source).name}:" * has_several
+        return f"{name}{record.line}: {text if len(text) <= MAX_CHARS else f'{text[:MAX_CHARS]}...'}"
+
+    return {
+        position: [*headers.get(records[0].source, ()), *map(line_of, records)]
+        for position, records in found.items()
+    }
+
+
+def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:
+    """Return some lines of a file; none of a pipe, which can't be read again."""
+    found: dict[int, str] = {}
+    with suppress(HistoryError, OSError):
+        if Path(path).is_file():
+            with Source(path) as source:
+                for block in source.blocks():
+                    lines: Sequence[bytes] = block.lines
+                    for number in sorted(numbers.intersection(range(block.first, block.first + len(lines)))):
+                        found[number] = lines[number - block.first].decode(errors="replace").strip()
+    return found
+
+
+def as_json(record: Record) -> str:
+    """Return a record without the columns that repeat the parts of its objects and lists."""
+    fields = record.fields
+    whole = {name for name, value in fields.items() if isinstance(value, dict | list)}
+    own = {name: value for name, value in fields.items() if name.rpartition(".")[0] not in whole}
+    return json.dumps(own, ensure_ascii=False, default=str)

@@ -1,0 +1,113 @@
+"""Turns writes that answer with what they found into operations that the built-in models check.
+
+    a write of v that found o       cas [o, v]
+    a delete that found o           cas [o, null]
+    a cas that found o, unequal     cas [o, o], which observes o and changes nothing
+    an addition with its total      add-and-get, or get-and-add if it is the total before
+
+A write without an answer found nothing that we know of, so it stays as it is.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..answers import ADD_AND_GET, GET_AND_ADD
+from ..errors import Doubt
+from ..function_names import DECREMENTS
+from ..keys import identity
+from . import vocabulary
+from .vocabulary import COUNT, FLAGS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ..readers.source import Entry
+
+ANSWERS_OF = "answers of"
+"""Marks a completion whose value is a previous value or a total, with the log's function."""
+
+
+def with_checked_answers(
+    entries: Iterable[Entry], roles: Mapping[str, Mapping[str, Sequence[str]]], remarks: list[str]
+) -> Iterator[Entry]:
+    """Yield the entries with those operations changed. `roles` has the fields by function and role."""
+    every, said = list(entries), dict[str, None]()
+    answered = list(_answered(every))
+    comparisons = [each for each in answered if vocabulary.kind_of(each.function) == "cas"]
+    for function, invocation, completion, _ in answered:
+        if vocabulary.kind_of(function) == "add":
+            name = ADD_AND_GET if roles[function]["total"] else GET_AND_ADD
+            said[_count(invocation, completion, function, name)] = None
+        elif vocabulary.kind_of(function) != "cas":
+            said[_exchange(invocation, completion, function)] = None
+    outcomes = {path for each in comparisons for path in roles[each.function]["outcome"]}
+    has_flag = any(hint.fits(path) for path in outcomes for hint in (FLAGS["applied"], COUNT))
+    if line := _compare(comparisons, has_flag=has_flag):
+        said[Doubt(f"the outcome of the cas at line {line} contradicts the value that it found")] = None
+    remarks += filter(None, said)
+    yield from every
+
+
+class _Answered(NamedTuple):
+    """A successful operation whose completion has a previous value or a total as its value."""
+
+    function: str
+    invocation: dict[str, Any]
+    completion: dict[str, Any]
+    line: int
+
+
+def _answered(entries: Iterable[Entry]) -> Iterator[_Answered]:
+    invocations: dict[Any, dict[str, Any]] = {}
+    for line, entry in entries:
+        function = entry.pop(ANSWERS_OF, None)
+        if entry.get("type") == "invoke":
+            invocations[entry["process"]] = entry
+        elif function is not None and entry["type"] == "ok" and entry["process"] in invocations:
+            yield _Answered(function, invocations[entry["process"]], entry, line)
+
+
+def _count(invocation: dict[str, Any], completion: dict[str, Any], function: str, name: str) -> str:
+    if completion["value"] is None:
+        return ""
+    amount = 1 if invocation["value"] is None else invocation["value"]
+    is_negative = vocabulary.plain(function) in DECREMENTS and type(amount) in (int, float)
+    invocation.update(f=name, value=-amount if is_negative else amount)
+    completion["f"] = name
+    return f"{vocabulary.with_article(function)} that returned a total was checked as {name}"
+
+
+def _exchange(invocation: dict[str, Any], completion: dict[str, Any], function: str) -> str:
+    found = completion["value"]
+    if invocation["f"] == "cas":  # a put that succeeds only on a key without a value
+        completion["value"] = None
+        return ""
+    new = None if vocabulary.kind_of(function) == "delete" else invocation["value"]
+    invocation.update(f="cas", value=[found, new])
+    completion.update(f="cas", value=None)
+    return f"{vocabulary.with_article(function)} with its previous value was checked as a cas from that value"
+
+
+def _compare(comparisons: Sequence[_Answered], *, has_flag: bool) -> int | None:
+    """Make each cas that compared unequal observe what it found. Return a line that contradicts itself.
+
+    If no field tells whether a cas matched, the value that it found does.
+    """
+    pairs = [
+        each for each in comparisons if isinstance(pair := each.invocation["value"], list) and len(pair) == 2
+    ]
+    equal = [identity(each.completion["value"]) == identity(each.invocation["value"][0]) for each in pairs]
+    is_told = has_flag or not all(each.completion["applied"] for each in pairs)
+    contradictions = []
+    for (_, invocation, completion, line), is_equal in zip(pairs, equal, strict=True):
+        found, completion["value"] = completion["value"], None
+        # Many stores return the value only if it differs.
+        has_matched = is_equal or (
+            found in (None, "") and (completion["applied"] if is_told else not any(equal))
+        )
+        if is_told and has_matched != completion["applied"]:
+            contradictions.append(line)
+        elif not has_matched:
+            invocation["value"], completion["applied"] = [found, found], True
+    return min(contradictions, default=None)
