@@ -22,7 +22,7 @@ def test_the_prefix_has_its_state_and_why_each_next_step_is_illegal(tmp_path):
         "client,op,value,start,end,status,zork\n"
         "a,write,1,1,20,ok,n1\nb,write,2,25,30,fail,n1\nc,read,2,35,60,ok,n2\na,write,3,40,,,\nb,read,1,45,70,ok,n1\n"
     )
-    splitbrain.check(tmp_path / "log", witness=tmp_path / "page")
+    splitbrain.check(tmp_path / "log", witness=tmp_path / "page", ignore=["zork"])
     said = section(tmp_path / "page", "prefix")
     assert "2 operations of the history can be put in a legal order. The state is then 1" in said
     assert "read 2 time 35, client c, line 4 Illegal: it found 2, but the value is 1." in said
