@@ -30,6 +30,7 @@ DEBIAN_PACKAGES = {
     "mariadbd": "mariadb-server",
     "modprobe": "kmod",
     "musl-gcc": "musl-tools",
+    "mysqld": "mysql-server",
     "nft": "nftables",
     "ps": "procps",
     "psql": "postgresql",
@@ -72,7 +73,9 @@ def _skip_without(*programs):
     path = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"
     for program in programs:
         if shutil.which(program, path=path) is None:
-            pytest.skip(f"needs {program}: install the package {DEBIAN_PACKAGES.get(program, program)}")
+            pytest.skip(
+                f"needs {program}: install the package {DEBIAN_PACKAGES.get(Path(program).name, program)}"
+            )
 
 
 @pytest.fixture(scope="session")

@@ -174,7 +174,7 @@ def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -
             raise UsageError(f"{endpoint} doesn't support {lacking[0]}, which the witness needs.")
         recording, finding = repeat(database, spec.level, record.trial, record.anomaly)
     if finding is None and recording.deviation:
-        raise UndecidedError(f"The witness did not run in its planned order, because {recording.deviation}.")
+        raise UndecidedError(f"The witness did not run as planned, because {recording.deviation}.")
     verdict = store_witness(store, spec, record.anomaly, recording)
     emit(json.dumps(verdict.to_json()) if json_output else render_witness_run(verdict, recording.script))
     return verdict.exit_code

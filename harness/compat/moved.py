@@ -439,6 +439,7 @@ AMENDED = {
     "splitbrain.faults.nemesis": "nemesis",
     "splitbrain.faults.targets": "targets",
     "splitbrain.histories.history": "history",
+    "splitbrain.running.hazards": "hazards",
     "splitbrain.systems.client": "client",
     "splitbrain.systems.contract": "contract",
     "splitbrain.systems.kv.system": "reference_system",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import contextmanager
 from functools import wraps
 from importlib import import_module
 from operator import attrgetter
@@ -309,3 +310,31 @@ def targets(module: Any) -> None:
     _also_takes(module.ClusterView, "__init__", _begins_with_nodes, old_view, "ClusterView(cluster, leading)")
     module.ClusterView.roles = property(roles)
     module.ClusterView.noter = property(attrgetter("triggered"))
+
+
+def hazards(module: Any) -> None:
+    """Support the methods that `Inspection` had before its questions returned answers."""
+
+    def note(inspection: Any, hazard: str, answer: Any) -> None:
+        if isinstance(answer, module.Present):
+            inspection.found(hazard, answer.harm)
+
+    @contextmanager
+    def looking_for(inspection: Any, hazard: str, what: str) -> Any:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  of any client library
+            unknown = module.Unknown(str(error))
+            (inspection.rule_out if hazard in module.LASTING else inspection.look_for)(
+                hazard, what, lambda: unknown
+            )
+
+    def check_connections(inspection: Any, free: int, limit: str) -> None:
+        note(inspection, module.CONNECTIONS, inspection.lack_of_connections(free, limit))
+
+    def check_room(inspection: Any, hazard: str, free: int, limit: str, harm: str) -> None:
+        note(inspection, hazard, inspection.lack_of_room(free, limit, harm))
+
+    module.LASTING = (module.PUBLICATION, module.OBJECT_LOCK)
+    for method in (looking_for, check_connections, check_room):
+        setattr(module.Inspection, method.__name__, method)

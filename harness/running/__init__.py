@@ -7,7 +7,7 @@ of any other run of servers. In reading order:
     system.py       an adapter with `--at`: no start, no maintenance, and all data under one name
     placement.py    stands in for the agents: it runs the commands, and undoes what is left at the end
     entering.py     connects, looks for hazards, and creates our data
-    clients.py      the clients, which confinement.py and connection_limit.py hold back
+    clients.py      the clients, which confinement.py, connection_limit.py and connection_books.py hold back
     faults.py       the user's commands as faults; commands.py runs them, and asks their probes
     rules.py        the judge's rules for those faults; remarks.py adds the endpoints to a verdict
     cleaning.py     removes our data; heartbeat.py shows other machines that it is still in use
@@ -18,7 +18,7 @@ of any other run of servers. In reading order:
     endpoints.py    URLs and their passwords
     names.py        the name of our data
     hazards.py      the inspection before the first write, and the refusal that follows from it
-    sql_servers/    what that inspection asks PostgreSQL and MySQL, and how a URL becomes a connection
+    sql_servers/    PostgreSQL and MySQL: how to connect, what to ask, and how to spare their dumps
     undo.py         the record of what a run has still to undo
     leftovers.py    which data is provably ours, and of no live run
 """

@@ -16,13 +16,14 @@ from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ..plugins import registry
-from ..servers.adapter import Failed, Servers
+from ..servers.adapter import HEARTBEAT_KEY, Failed, Servers
 from ..servers.clients import without_proxies
 from ..servers.launch import Deployment, error_text
 from ..servers.sessions import Caller, Session
 from .confinement import confine_to_endpoints
 from .endpoints import scrubber
-from .leftovers import some_of, triage
+from .heartbeat import has_heartbeat
+from .leftovers import by_data_name, some_of, triage
 from .settings import endpoints_of
 from .system import ROLE, as_running_system
 
@@ -54,10 +55,10 @@ class Removal:
     """Whether the adapter has the means to remove anything."""
 
 
-def remove_data(record: UndoRecord, keys: Sequence[Any] | None = None) -> Removal:
-    """Remove the data of a record. `keys` are for an adapter that can only delete."""
-    known = {} if keys is None else {"keys": list(keys)}
-    return _ask(record.system, record.settings, {"data_name": record.data_name, **known})
+def remove_data(record: UndoRecord, keys: Sequence[str] | None = None) -> Removal:
+    """Remove the data of a record. `keys` lack the prefix, and are by default those that it has noted."""
+    known = record.noted_keys() if keys is None else list(keys)
+    return _ask(record.system, record.settings, {"data_name": record.data_name, "keys": known})
 
 
 def remove_leftovers(
@@ -107,17 +108,18 @@ class _Cleaner:
         removable, kept = triage(names, self._pulse, named=named, live=live)
         self.removal.kept += kept
         for data_name in removable:
-            self.remove(data_name, ())
+            self.remove(data_name, by_data_name(names)[data_name])
 
-    def remove(self, data_name: str, keys: Sequence[Any]) -> None:
-        self._adapter.guest_prefix = f"{data_name}_"
+    def remove(self, data_name: str, keys: Sequence[str] | None) -> None:
+        """Remove one run's data. `keys` are the whole names of its keys, if those are known."""
+        self._adapter.guest_prefix, self._adapter.known_keys = f"{data_name}_", keys
         removal, known_failures = self.removal, len(self.removal.failures)
         cleaned, refusals = list[Session](), dict[Session, str]()
         for session in list(self._sessions):
             with self._noting_errors(session, "Removing it"):
                 try:
                     if not removal.is_checked or self._names(session):
-                        self._remove_through(session, keys)
+                        self._remove_through(session)
                         cleaned.append(session)
                 except Failed as error:  # a replica refuses, and follows its primary
                     refusals[session] = self._sentence(session, "Removing it", error)
@@ -133,13 +135,13 @@ class _Cleaner:
         for session in self._sessions:
             session.disconnect()
 
-    def _remove_through(self, session: Session, keys: Sequence[Any]) -> None:
+    def _remove_through(self, session: Session) -> None:
         adapter = self._adapter
         if type(adapter).remove_guest is not Servers.remove_guest:
             self._call(adapter.remove_guest, session.db())
             return
-        for key in keys:
-            self._call(adapter.delete, session.db(), adapter.guest_prefix + key)
+        for key in adapter.known_keys:
+            self._call(adapter.delete, session.db(), key)
 
     def _check_removal(self, data_name: str, replicas: Collection[Session]) -> None:
         deadline = time.monotonic() + FOLLOW_SECONDS
@@ -190,11 +192,17 @@ def _clean(order: Mapping[str, Any]) -> Removal:
         return Removal(failures=[failure], is_possible=False)
     cleaner = _Cleaner(system, deployment)
     if order["data_name"]:
-        cleaner.remove(order["data_name"], order.get("keys", ()))
+        cleaner.remove(order["data_name"], _whole_names(system, order["data_name"], order["keys"]))
     else:
         cleaner.remove_leftovers(named=order["named"], live=order["live"])
     cleaner.close()
     return cleaner.removal
+
+
+def _whole_names(system: type[Servers], data_name: str, keys: Sequence[str] | None) -> list[str] | None:
+    """Return the names of the clients' keys, and of those that we write beside them."""
+    beside = ("ready", HEARTBEAT_KEY) if has_heartbeat(system) else ()
+    return None if keys is None else [f"{data_name}_{key}" for key in dict.fromkeys([*keys, *beside])]
 
 
 def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
@@ -203,7 +211,7 @@ def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
         return f"To find leftovers, the adapter {system.name} needs `guest_names` and `remove_guest`."
     delete = getattr(system, "delete", None)  # a task or a fault of that name is no operation
     can_delete = callable(delete) and not any(name.startswith("splitbrain_") for name in dir(delete))
-    if not can_clean and not (can_delete and "keys" in order):
+    if not can_clean and not (can_delete and order.get("keys") is not None):
         methods = "`remove_guest`" if can_delete else "`remove_guest` or `delete`"
         return f"To remove it, the adapter {system.name} needs {methods}."
     return ""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ..servers.clients import AdapterClients
 from ..servers.compose.load import LoadClients
 from .endpoints import scrubber
+from .hazards import announce
 from .placement import Endpoints
 from .settings import endpoints_of
 
@@ -22,14 +23,13 @@ class RunningClients(AdapterClients):
 
     def open(self, cluster: ProcessCluster) -> None:
         assert isinstance(cluster.placement, Endpoints)
-        self._keys: set[str] = set()
         self._endpoints = cluster.placement
-        self._endpoints.written_keys = lambda: sorted(self._keys)
         super().open(cluster)
 
     def _told(self, message: dict[str, Any]) -> None:
         if "connected" in message:
             self._endpoints.remarks = tuple(message["connected"])
+            announce([*message["connected"], *message["warnings"]])
             self._endpoints.note_data()
             self._pipe.write({"set_up": True})
         elif "refused" in message:
@@ -39,7 +39,7 @@ class RunningClients(AdapterClients):
 
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
         if isinstance(body["key"], str):  # no other has our prefix
-            self._keys.add(body["key"])
+            self._endpoints.note_key(body["key"])
         super().send(client, dest, body)
 
     def last_words(self) -> str:

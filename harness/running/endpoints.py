@@ -15,10 +15,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
-from ..errors import UsageError
+from ..errors import UsageError, meant
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
 PASSWORD = "SPLITBRAIN_PASSWORD"  # noqa: S105  the name of a variable
 """The environment variable with the password of each endpoint whose URL has none."""
@@ -100,6 +100,12 @@ class Endpoint:
         return cls(
             shown, scheme.lower(), host, port, unquote(user), unquote(path), options, password, address
         )
+
+    def refuse_options_but(self, known: Collection[str]) -> None:
+        """Raise `UsageError` if the URL has another option, which would be ignored."""
+        for name in self.options.keys() - set(known):
+            choice = f"choose from {', '.join(known)}" if known else "it takes none"
+            raise UsageError(f"The option {name!r} of {self} is unknown{meant(name, known)}; {choice}.")
 
     def scrub(self, text: object) -> str:
         """Return a text, such as a driver's error, without the secrets of this endpoint."""

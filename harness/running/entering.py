@@ -25,8 +25,8 @@ RIGHTS_ADVICE = "Name an endpoint that takes writes, and a user who may create t
 
 def inspect_endpoints(
     adapter: Servers, deployment: Deployment, sessions: Sequence[Session], call: Caller
-) -> list[str]:
-    """Connect to each endpoint, look for hazards there, and return remarks. Nothing is written.
+) -> dict[str, list[str]]:
+    """Connect to each endpoint, look for hazards there, and return what to tell the user. Nothing is written.
 
     Nothing is tried twice, since a series of wrong passwords may lock the account.
 
@@ -60,7 +60,8 @@ def inspect_endpoints(
         on_any([session], connect, "Connecting to {} failed", LOGIN_ADVICE)
     for session in sessions:
         on_any([session], inspect, "Inspecting {} failed", "Nothing was written.")
-    return [remark for inspection in inspections for remark in inspection.conclude()]
+    remarks = [remark for inspection in inspections for remark in inspection.conclude()]
+    return {"connected": remarks, "warnings": [warning for each in inspections for warning in each.warnings]}
 
 
 def set_up(form: Callable[..., Any], sessions: Sequence[Session], call: Caller) -> None:
@@ -78,6 +79,8 @@ def on_any(sessions: Sequence[Session], step: Callable[[Session], None], failure
     for session in sessions:
         try:
             return step(session)
+        except UsageError:
+            raise
         except Exception as error:  # noqa: BLE001  of any client library
             errors.append((session.node.endpoint, error))
     endpoint, cause = min(errors, key=lambda each: isinstance(each[1], Failed))  # rather than a replica's

@@ -2,35 +2,88 @@
 
 A *hazard* is a way in which our tables, keys or connections would reach others, such as a publication that
 would include a new table. Each has a name, by which the system's owner can accept it.
+
+A *question* asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. Only a
+reply that proves it makes a hazard absent. So a question asks for something that an honest server always
+returns, such as a count, and an error or an empty reply is unknown.
 """
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+import sys
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from .endpoints import Endpoint
-
-Ask: TypeAlias = "Callable[[str], Sequence[Sequence[Any]]]"
-"""Returns the rows of a query."""
 
 OPTION = "--accept"
 PUBLICATION, CHANGE_FEED, EVENT_TRIGGER = "publication", "change-feed", "event-trigger"
 REPLICA, CONNECTIONS, QUOTA, MEMORY_LIMIT = "replica", "connections", "quota", "memory-limit"
 OBJECT_LOCK, UNDELETABLE, BUCKET_REPLICATION = "object-lock", "undeletable", "bucket-replication"
-LASTING = (PUBLICATION, OBJECT_LOCK)
-"""The harm of these can't be undone, so an account that may not look for them is refused too."""
+MAYBE_REPLICA = "maybe-replica"
+"""Accepts a server whose role is unknown. Unlike `REPLICA`, it lets no write go to a known replica."""
 
 MIB = 1 << 20
 BASE_BYTES, BYTES_PER_OPERATION = 4 * MIB, 512
 """A generous estimate of the room that a run takes: its connections' buffers, and each key or revision."""
 ERROR_CHARACTERS = 120
+EMPTY = "the answer was empty or incomplete"
+
+
+@dataclass(frozen=True)
+class Present:
+    """The hazard is there. `harm` is a clause that says what would happen."""
+
+    harm: str
+
+
+@dataclass(frozen=True)
+class Absent:
+    """The server has shown that the hazard is not there."""
+
+
+@dataclass(frozen=True)
+class Unknown:
+    """We can't tell. `reason` may be a driver's error, with a password in it."""
+
+    reason: str
+
+
+Answer: TypeAlias = Present | Absent | Unknown
+Question: TypeAlias = "Callable[[], Answer]"
+Ask: TypeAlias = "Callable[[str], Sequence[Sequence[Any]]]"
+"""Returns the rows of a query."""
+
+
+def answer_to(question: Question, *alternatives: Question) -> Answer:
+    """Return the first answer that is not unknown, or else the first. An error is an unknown answer."""
+    try:
+        answer = question()
+    except (LookupError, TypeError):  # a row, a field or a value is missing
+        answer = Unknown(EMPTY)
+    except Exception as error:  # noqa: BLE001  of any client library
+        answer = Unknown(str(error) or type(error).__name__)
+    if not isinstance(answer, Answer):
+        answer = Unknown(EMPTY)  # type: ignore[unreachable]  # a user's question may return nothing
+    if isinstance(answer, Unknown) and alternatives:
+        other = answer_to(*alternatives)
+        return answer if isinstance(other, Unknown) else other
+    return answer
+
+
+def present_if(condition: object, harm: str) -> Answer:
+    """Return the answer of a reply that is complete."""
+    return Present(harm) if condition else Absent()
+
+
+def accepts(accepted: Collection[str], hazard: str) -> bool:
+    """Return whether the names of `--accept` cover a hazard."""
+    return hazard in accepted or (hazard == MAYBE_REPLICA and REPLICA in accepted)
 
 
 @dataclass
@@ -46,6 +99,9 @@ class Inspection:
     """Whether faults or replicas are tested, so that our data has to be logged like the owner's."""
     accepted: Collection[str] = ()
     remarks: list[str] = field(default_factory=list)
+    """Sentences that are said before the first write, and again with the verdict."""
+    warnings: list[str] = field(default_factory=list)
+    """Sentences that matter only before the first write."""
     _refused: dict[str, str] = field(default_factory=dict)
 
     @property
@@ -55,40 +111,51 @@ class Inspection:
 
     def found(self, hazard: str, harm: str) -> None:
         """Note a hazard. `harm` is a clause that says what would happen."""
-        if hazard in self.accepted:
+        if accepts(self.accepted, hazard):
             self.remarks.append(f"Accepted at {self.endpoint}: {harm}.")
         else:
             self._refused.setdefault(hazard, harm)
 
-    @contextmanager
-    def looking_for(self, hazard: str, what: str) -> Iterator[None]:
-        """Turn an error in the block into the statement that this account can't see `what`."""
-        try:
-            yield
-        except Exception as error:  # noqa: BLE001  of any client library
-            reason = " ".join(self.endpoint.scrub(error).split())[:ERROR_CHARACTERS].rstrip(". ")
-            if hazard in LASTING:
-                self.found(hazard, f"this account can't see {what} ({reason})")
-            else:
-                self.remarks.append(f"Not checked at {self.endpoint}: {what} ({reason}).")
+    def rule_out(self, hazard: str, what: str, question: Question, *alternatives: Question) -> Answer:
+        """Refuse the command unless a hazard is shown to be absent. `what` follows "we can't tell"."""
+        answer = answer_to(question, *alternatives)
+        if isinstance(answer, Present):
+            self.found(hazard, answer.harm)
+        elif isinstance(answer, Unknown):
+            name = MAYBE_REPLICA if hazard == REPLICA else hazard
+            self.found(name, f"we can't tell {what} ({self._reason(answer)})")
+        return answer
 
-    def check_connections(self, free: int, limit: str) -> None:
-        """Note a hazard unless we leave a quarter of the `free` connections. `limit` names their setting."""
-        if 4 * self.connections > 3 * free:
-            self.found(
-                CONNECTIONS,
-                f"we may hold {self.connections} connections, and {limit} leaves only {max(free, 0)} free",
-            )
+    def look_for(self, hazard: str, what: str, question: Question, *alternatives: Question) -> Answer:
+        """Refuse the command if a hazard is present, and only make a remark if that is unknown.
 
-    def check_room(self, hazard: str, free: int, limit: str, harm: str) -> None:
-        """Note a hazard if our data may not fit into the `free` bytes below a limit."""
+        This is for what the system hides from its ordinary accounts, and what our small load seldom meets.
+        """
+        answer = answer_to(question, *alternatives)
+        if isinstance(answer, Present):
+            self.found(hazard, answer.harm)
+        elif isinstance(answer, Unknown):
+            self.remarks.append(f"Not checked at {self.endpoint}: {what} ({self._reason(answer)}).")
+        return answer
+
+    def _reason(self, answer: Unknown) -> str:
+        return " ".join(self.endpoint.scrub(answer.reason).split())[:ERROR_CHARACTERS].rstrip(". ")
+
+    def lack_of_connections(self, free: int, limit: str) -> Answer:
+        """Return whether we leave less than a quarter of the `free` ones. `limit` names their setting."""
+        return present_if(
+            4 * self.connections > 3 * free,
+            f"we may hold {self.connections} connections, and {limit} leaves only {max(free, 0)} free",
+        )
+
+    def lack_of_room(self, free: int, limit: str, harm: str) -> Answer:
+        """Return whether our data may not fit into the `free` bytes below a limit."""
         needed = BASE_BYTES + BYTES_PER_OPERATION * self.operations
-        if needed > free:
-            self.found(
-                hazard,
-                f"we may need {needed / MIB:,.0f} MiB, only {max(free, 0) / MIB:,.1f} are free below "
-                f"{limit}, and {harm}",
-            )
+        return present_if(
+            needed > free,
+            f"we may need {needed / MIB:,.0f} MiB, only {max(free, 0) / MIB:,.1f} are free below {limit}, "
+            f"and {harm}",
+        )
 
     def conclude(self) -> list[str]:
         """Return the remarks for the verdict.
@@ -102,6 +169,12 @@ class Inspection:
                 f"if its owner accepts that, add {OPTION} {','.join(self._refused)}."
             )
         return self.remarks
+
+
+def announce(sentences: Iterable[str]) -> None:
+    """Say what the inspections have to say, while the user can still stop the command."""
+    for sentence in dict.fromkeys(sentences):
+        print(f"splitbrain: {sentence}", file=sys.stderr, flush=True)  # noqa: T201  also under the Python API
 
 
 def hazards_in(words: Collection[str]) -> tuple[str, ...]:

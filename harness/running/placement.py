@@ -23,7 +23,7 @@ from .settings import commands_of, endpoints_of
 from .undo import CLEAN
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ..plugins.registry import Shipment
     from .undo import UndoRecord
@@ -44,8 +44,8 @@ class Endpoints(Placement):
     def __init__(self, nodes: Sequence[str], record: UndoRecord, planned: Collection[str]) -> None:
         super().__init__(dict.fromkeys(nodes, HERE))
         self.record = record
-        self.written_keys: Callable[[], Sequence[Any]] = tuple
-        """Returns the keys that clients may have written, for an adapter that can only delete."""
+        self._keys: set[str] = set()
+        self._lists_keys = True
         self._endpoints = dict(zip(nodes, endpoints_of(record.settings), strict=False))
         self._commands = {name: own for name, own in commands_of(record.settings).items() if name in planned}
         self._on: dict[str, tuple[str, str]] = {}
@@ -82,8 +82,21 @@ class Endpoints(Placement):
     def note_data(self) -> None:
         """Note that the clients are about to create data."""
         with self._saving:
+            self.record.note_keys(())
             self.record.has_data = True
             self.record.save()
+
+    def note_key(self, key: str) -> None:
+        """Note a key that a client is about to use, so that it can be removed by its name."""
+        if key in self._keys:
+            return
+        self._keys.add(key)
+        try:
+            if self._lists_keys:
+                self.record.note_keys([key])
+        except OSError:  # a full disk
+            self._lists_keys = False
+            self.record.forget_keys()
 
     def note_refusal(self) -> None:
         """Note that the clients may not create data. That they may not remove any is then no news."""
@@ -196,7 +209,7 @@ class Endpoints(Placement):
 
     def _remove_data(self) -> list[str]:
         """Return sentences on what is still there."""
-        removal = remove_data(self.record, self.written_keys())
+        removal = remove_data(self.record, sorted(self._keys))
         left = [*self.record.data_left(), *removal.failures] if removal.failures else []
         self.record.was_found = removal.was_found
         # After a refusal, or without the means, `splitbrain clean` could do no better.

@@ -17,7 +17,7 @@ from ..support.state import undo_folder
 from ..support.surroundings import Surroundings
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
 VERSION = 2
@@ -56,6 +56,10 @@ class UndoRecord:
         return undo_folder() / f"{self.data_name}.json"
 
     @property
+    def _keys_path(self) -> Path:
+        return self._path.with_suffix(".keys")
+
+    @property
     def pattern(self) -> str:
         """The names of its tables or keys, for messages."""
         return f"{self.data_name}*" if self.engine else f"{self.data_name}_*"
@@ -86,11 +90,31 @@ class UndoRecord:
             os.fsync(file.fileno())
         new.replace(self._path)
 
+    def note_keys(self, keys: Iterable[str]) -> None:
+        """Add durably to the list of the run's keys, before they are used. Raises OSError."""
+        self._keys_path.touch(0o600)
+        with self._keys_path.open("a", encoding="utf-8") as file:
+            file.writelines(f"{json.dumps(key)}\n" for key in keys)
+            file.flush()
+            os.fsync(file.fileno())
+
+    def forget_keys(self) -> None:
+        """Remove that list, so that it can't pass for a complete one."""
+        self._keys_path.unlink(missing_ok=True)
+
+    def noted_keys(self) -> list[str] | None:
+        """Return that list, or None if there is none, as for a run of an earlier release."""
+        try:
+            return [json.loads(line) for line in self._keys_path.read_bytes().splitlines()]
+        except (OSError, ValueError):
+            return None
+
     def release(self) -> None:
         """Give up the lock. The file stays if anything is left to undo."""
         if self._lock is None:
             return
         if not (self.has_data or self.undo):
+            self.forget_keys()
             self._path.unlink(missing_ok=True)
             self._path.with_suffix(".lock").unlink(missing_ok=True)
         self._lock.close()

@@ -33,16 +33,18 @@ def endpoints_in(url: str) -> list[Endpoint]:
 
 def _of_seed_list(endpoint: Endpoint) -> list[Endpoint]:
     """Return the members that DNS names for a cluster of MongoDB, with the options that it gives them."""
+    of_lookup = {name: value for name, value in endpoint.options.items() if name.lower().startswith("srv")}
     try:
-        found = import_module("pymongo.uri_parser").parse_uri(f"{SEED_LIST}://{endpoint.address}/")
+        url = f"{SEED_LIST}://{endpoint.address}/?{urlencode(of_lookup)}".removesuffix("?")
+        found = import_module("pymongo.uri_parser").parse_uri(url)
     except Exception as error:  # noqa: BLE001  of the driver, or of its resolver
         raise UsageError(f"The members of {endpoint} can't be looked up: {error}.") from None
-    own = {name: value for name, value in endpoint.options.items() if not name.lower().startswith("srv")}
+    own = {name: value for name, value in endpoint.options.items() if name not in of_lookup}
     own_names = {name.lower().replace("ssl", "tls") for name in own}
     of_dns = {
         name: str(value).lower() if isinstance(value, bool) else value
         for name, value in found["options"].items()
-        if name.lower() not in own_names
+        if name.lower() not in own_names and not name.lower().startswith("srv")
     }
     login = re.match(r"[^/]*//([^/?#]*@)?", with_secrets(endpoint.url))
     assert login is not None

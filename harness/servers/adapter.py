@@ -169,6 +169,8 @@ class Servers(System):
     """With `--at`, the random beginning of every key. Let the names of tables begin with it too."""
     guest_accepts: tuple[str, ...] = ()
     """The hazards that `--accept` names."""
+    known_keys: Sequence[str] | None = None
+    """While our data is removed, the whole names of the keys that the run has used, if they are known."""
     schemes: ClassVar[tuple[str, ...]] = ()
     """How the URLs of `--at` may begin, if that matters."""
 

@@ -6,8 +6,8 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
-    on a running system it says {"connected": [remark]} while it forms, and waits for {"set_up": true} before
-    it creates anything. It says {"refused": true} if it may not.
+    on a running system it says {"connected": [remark], "warnings": [sentence]} while it forms, and waits for
+    {"set_up": true} before it creates anything. It says {"refused": true} if it may not.
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
@@ -195,7 +195,7 @@ class SessionPool:
         """
         adapter = self._adapter
         try:
-            self._say({"connected": inspect_endpoints(adapter, self._deployment, sessions, call)})
+            self._say(inspect_endpoints(adapter, self._deployment, sessions, call))
             self._may_set_up.wait()
             if form:
                 set_up(getattr(adapter, form), sessions, call)

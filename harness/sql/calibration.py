@@ -25,7 +25,7 @@ BLOCK_SECONDS = 0.5
 
 def calibrate(database: Database) -> None:
     """Fill in `database.blocking` and `database.most_open`."""
-    level = next(iter(database.levels))
+    level = database.weakest_writing
     database.blocking.usual = _slowest_statement(database, level)
     if not database.engine.in_a_file:  # a file has no pool, so there any wait is the engine's own
         sides = [

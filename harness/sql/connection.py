@@ -30,6 +30,9 @@ _BELOW_THE_MESSAGE = re.compile(r"\n\s*(LINE \d+|DETAIL|HINT|CONTEXT|Is the serv
 class StatementError(Exception):
     """The database or its driver refused a statement. The message is one line, without the password."""
 
+    is_conflict = False
+    """Whether the engine blames another transaction for it."""
+
 
 class Connection:
     """One session. Statements are executed in the order in which they are sent."""
@@ -151,7 +154,9 @@ class Connection:
 
     def _scrubbed(self, error: Exception) -> StatementError:
         message = " ".join(_BELOW_THE_MESSAGE.sub("", self.endpoint.scrub(error)).split())
-        return StatementError(message[:ERROR_CHARACTERS].rstrip(".!") or type(error).__name__)
+        scrubbed = StatementError(message[:ERROR_CHARACTERS].rstrip(".!") or type(error).__name__)
+        scrubbed.is_conflict = self._engine.is_conflict(error)
+        return scrubbed
 
 
 def close_all(connections: Sequence[Connection]) -> None:

@@ -10,12 +10,13 @@ import math
 import signal
 import time
 from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from itertools import count
 from threading import current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from ..errors import UndecidedError, UsageError
-from ..running.hazards import Inspection
+from ..running.hazards import Inspection, announce
 from ..running.names import new_data_name
 from ..running.undo import UndoRecord
 from .blocking import PATIENCE_FACTOR, Blocking
@@ -35,6 +36,8 @@ MIN_LOCK_SECONDS = 2
 """For an engine that limits lock waits in whole seconds. MySQL finds deadlocks at once."""
 REPLICA_SECONDS = 10.0
 """How long a replica may take to show the rows of a new trial."""
+ROLE_SECONDS = 1.0
+"""How often the server is asked whether a failover has made it a replica."""
 
 
 class Side:
@@ -74,6 +77,8 @@ class Database:
         self.table = table
         self.levels: dict[str, str] = {}
         """The levels that work, each with the one that transactions on the replica get instead."""
+        self.weakest_writing = ""
+        """The weakest of them at which a row can be updated."""
         self.kinds: set[str] = set()
         """The kinds of statements that work, and "savepoint"."""
         self.upsert = ""
@@ -85,21 +90,49 @@ class Database:
         self._create = self.engine.create
         self._drop_seconds = CANCEL_SECONDS
         """How long a DROP may take before it is cancelled. Some databases are slow to change their schema."""
+        self._create_seconds = 0.0
         self._tables: list[str] = []
         self._numbers = count(2)
+        self._accepted: Collection[str] = ()
+        self._role_asked = -math.inf
 
     def inspect(self, accepted: Collection[str]) -> None:
-        """Look for hazards, before the first write. Raises UsageError."""
-        engine, ask = self.engine, self.primary.admin.rows
-        inspection = Inspection(
-            self.primary.endpoint,
+        """Look for hazards and tell of them, before the first write. Raises UsageError."""
+        engine, ask, self._accepted = self.engine, self.primary.admin.rows, accepted
+        inspections = [self._inspection(self.primary)]
+        engine.inspect_role(ask, inspections[0])
+        self._create = engine.inspect(ask, inspections[0])
+        if self.replica:
+            inspections.append(self._inspection(self.replica))
+            engine.inspect_replica(self.replica.admin.rows, inspections[1])
+        self.remarks += [remark for each in inspections for remark in each.conclude()]
+        announce([*self.remarks, *(warning for each in inspections for warning in each.warnings)])
+
+    def inspect_sessions(self) -> None:
+        """Ask each connection for its server's role: a balancer may give it another. Raises UsageError."""
+        for session in self.primary.sessions:
+            self._inspect_role(session).conclude()
+
+    def _inspection(self, side: Side) -> Inspection:
+        return Inspection(
+            side.endpoint,
             connections=MAX_TRANSACTIONS + 1,
             tests_durability=self.replica is not None,
-            accepted=accepted,
+            accepted=self._accepted,
         )
-        engine.inspect_role(ask, inspection)
-        self._create = engine.inspect(ask, inspection)
-        self.remarks += inspection.conclude()
+
+    def _inspect_role(self, connection: Connection) -> Inspection:
+        inspection = self._inspection(self.primary)
+        self.engine.inspect_role(connection.rows, inspection)
+        return inspection
+
+    def _check_role(self) -> None:
+        """Raise `UndecidedError` unless the server is still shown to be no replica."""
+        if self._inspect_role(self.primary.admin).is_refused:
+            raise UndecidedError(
+                f"{self.primary.endpoint} is no longer shown to be a primary, so we write no more."
+            )
+        self._role_asked = time.monotonic()
 
     def limit_waits(self, seconds: float) -> list[str]:
         """Return the statement that limits a transaction's waits for locks, if the engine has one."""
@@ -112,23 +145,42 @@ class Database:
         self._tables.append(table)  # first, since we may be interrupted while it is made
         began = time.monotonic()
         try:
-            for each in self._create:
-                self.primary.admin.run(each.format(table=table))
-            self._drop_seconds = max(self._drop_seconds, PATIENCE_FACTOR * (time.monotonic() - began))
+            self._create_table(table)
+            seconds = time.monotonic() - began
+            self._drop_seconds = max(self._drop_seconds, PATIENCE_FACTOR * seconds)
+            self._create_seconds += seconds
         except StatementError as error:
             raise UsageError(f"Can't create a scratch table in {self.primary.endpoint}: {error}.") from None
         self.reset(table)
 
-    @contextmanager
-    def fresh_table(self) -> Iterator[str]:
-        """Create another table for the time of a block. After an exception it is dropped with the first."""
+    def _create_table(self, table: str) -> None:
+        run, statements = self.primary.admin.run, [each.format(table=table) for each in self._create]
+        if self.engine.grant:
+            with suppress(StatementError):  # another engine with this protocol may not take them at once
+                run("; ".join([*statements, self.engine.grant.format(table=table)]))
+                return
+        for each in statements:
+            run(each)
+        if self.engine.grant:
+            with suppress(StatementError):  # or may lack such a grant
+                run(self.engine.grant.format(table=table))
+
+    def fresh_table(self) -> str:
+        """Return a table with the initial rows, which is new unless the engine `reuses_table`.
+
+        All are dropped together at the end, since each DROP is a moment in which a backup could fail.
+        """
+        if self.engine.reuses_table:
+            self.reset(self.table)
+            return self.table
         table = f"{self.table}_{next(self._numbers)}"
         self.create(table)
-        yield table
-        self._drop(table)
+        return table
 
     def reset(self, table: str) -> None:
         """Give a table its initial rows, also on the replica."""
+        if time.monotonic() - self._role_asked > ROLE_SECONDS:
+            self._check_role()
         if self.replica:
             # The replica may still show the initial rows of an earlier trial, but never this row.
             self._replace_rows(table, fill(table, {0: next(self._numbers)}))
@@ -184,6 +236,10 @@ class Database:
                 "All must reach the same database."
             )
         self._learn_statements(working[-1])
+        update = SAMPLES["update"].sql(self.table)
+        self.weakest_writing = next(
+            each for each in working if not primary.refusal(each, self.table, [update])
+        )
 
     def _on_replica(self, level: str, working: Sequence[str]) -> str:
         """Return the strongest level up to this one that the replica offers."""
@@ -236,22 +292,23 @@ class Database:
         try:
             try:
                 self.primary.admin.finish()  # after an interrupt or a stall, a statement may be under way
-                for table in self._tables[::-1]:
-                    self._drop(table)
+                self._drop(self._tables)
             except (StatementError, UndecidedError):
                 close_all([self.primary.admin])
                 self.primary.admin = Connection(self.engine, self.primary.endpoint, commits_each=True)
-                for table in filter(self._exists, self._tables[::-1]):
-                    self._drop(table)
+                self._drop([table for table in self._tables if self._exists(table)])
         except (StatementError, UndecidedError, UsageError) as error:
             raise UndecidedError(
                 f"The table {self.table} may be left in {self.primary.endpoint} "
                 f"({str(error).removesuffix('.')}). Remove it with `splitbrain sql URL --clean`."
             ) from None
 
-    def _drop(self, table: str) -> None:
-        self.primary.admin.run_or_cancel(f"DROP TABLE {table}", self._drop_seconds)
-        self._tables.remove(table)
+    def _drop(self, tables: Sequence[str]) -> None:
+        if tables:
+            admin = self.primary.admin
+            self._check_role()
+            seconds = self._drop_seconds + self._create_seconds  # one statement may drop them all
+            self.engine.drop(admin.rows, partial(admin.run_or_cancel, seconds=seconds), tables)
 
     def _exists(self, table: str) -> bool:
         admin = self.primary.admin
@@ -305,6 +362,7 @@ def open_database(
 
         for side in filter(None, (primary, database.replica)):
             side.open_sessions(stack)
+        database.inspect_sessions()
         try:
             database.create(database.table)
             database.learn()

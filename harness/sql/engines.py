@@ -2,20 +2,29 @@
 
 from __future__ import annotations
 
+import re
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
-from ..running.sql_servers import mysql, postgresql
+from ..running.sql_servers import mysql, postgresql, postgresql_dumps
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ..running.endpoints import Endpoint
     from ..running.hazards import Ask, Inspection
 
 CONNECT_SECONDS = 10
+CONFLICT_WORDS = re.compile(
+    r"serializ(e|ation)|deadlock|conflict|concurrent|restart(ing)? transaction|has changed since|is locked"
+    r"|lock (wait |request )?time[- ]?out",
+    re.IGNORECASE,
+)
+CONFLICT_STATES = ("40", "55P03")
+"""The SQLSTATEs of a transaction that was rolled back, and of a lock that was not to be had."""
 WAL_BYTES = slice(18, 20)
 """The bytes of an SQLite file that are 2 if it has a write-ahead log."""
 
@@ -55,6 +64,11 @@ class Engine:
     in_a_file: ClassVar[bool] = False
     """Whether the URL's path names a file. One that doesn't exist is made for the test, and then removed."""
 
+    grant: ClassVar[str] = ""
+    """A statement that lets the owner's backups read `{table}`. It is sent in one string with `create`."""
+    reuses_table: ClassVar[bool] = False
+    """Whether witnesses are repeated in the first table, since each new one could fail a backup."""
+
     def connect(self, endpoint: Endpoint) -> Any:
         """Return a DB-API connection, best in autocommit mode: transactions are begun and ended in SQL."""
         raise NotImplementedError
@@ -64,6 +78,19 @@ class Engine:
         del db
         cursor.execute(statement)
         return list(cursor.fetchall()) if cursor.description else int(cursor.rowcount)
+
+    def is_conflict(self, error: Exception) -> bool:
+        """Return whether another transaction caused a driver's error. Any other error spoils its trial."""
+        state = getattr(error, "sqlstate", None)
+        if isinstance(state, str) and state not in ("HY000", "XX000"):  # those two stand for any error
+            return state.startswith(CONFLICT_STATES)
+        return CONFLICT_WORDS.search(str(error)) is not None
+
+    def drop(self, ask: Ask, run: Callable[[str], object], tables: Sequence[str]) -> None:
+        """Drop all our tables. `run` cancels a statement that takes too long."""
+        del ask
+        for table in tables:
+            run(f"DROP TABLE {table}")
 
     def cancel(self, db: Any) -> None:
         """End the statement that another thread waits for, if the driver can."""
@@ -78,7 +105,10 @@ class Engine:
         return self.create
 
     def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
-        """Note a hazard if this is a replica that would take our writes. `--clean` asks that too."""
+        """Rule out that this is a replica that takes our writes. It is asked again and again."""
+
+    def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
+        """Look for hazards at `--replica`, where we only read."""
 
     def can_stand_in(self, file: Path) -> bool:
         """Return whether a new file behaves like this one, so that its owner need not meet our locks."""
@@ -109,6 +139,7 @@ class PostgreSQL(Engine):
     )
     tables = f"{Engine.tables} WHERE table_schema = current_schema()"
     documented: ClassVar = {"REPEATABLE READ": ("key-reinserted", "key-twice")}
+    grant = postgresql_dumps.GRANT
 
     def connect(self, endpoint: Endpoint) -> Any:
         return postgresql.connect(_driver("psycopg", "'psycopg[binary]'"), endpoint, CONNECT_SECONDS)
@@ -116,6 +147,12 @@ class PostgreSQL(Engine):
     def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
         kind = "UNLOGGED TABLE" if postgresql.inspect(ask, inspection) else "TABLE"
         return [each.replace("CREATE TABLE", f"CREATE {kind}") for each in self.create]
+
+    def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
+        postgresql.inspect_limits(ask, inspection)
+
+    def drop(self, ask: Ask, run: Callable[[str], object], tables: Sequence[str]) -> None:
+        postgresql_dumps.drop(ask, run, tables)
 
 
 class MySQL(Engine):
@@ -132,15 +169,26 @@ class MySQL(Engine):
             WHERE id <> CONNECTION_ID() AND LOCATE('{{table}}', info) > 0"""
         for schema in ("information_schema", "performance_schema")
     )
+    # One statement, since a dump under way may fail at each change of the schema.
+    create = ("CREATE TABLE {table} (id int PRIMARY KEY, k int, v int, INDEX {table}_k (k))",)
     tables = "SHOW TABLES"
+    reuses_table = True
 
     def connect(self, endpoint: Endpoint) -> Any:
         usual, fixed = {"connect_timeout": CONNECT_SECONDS}, {"autocommit": True}
-        return mysql.connect(_driver("pymysql", "PyMySQL"), endpoint, usual=usual, fixed=fixed)
+        connect = partial(mysql.connect, _driver("pymysql", "PyMySQL"), endpoint, usual=usual, fixed=fixed)
+        db = connect()
+        db.cancel = mysql.make_cancellable(db, connect)  # PyMySQL has no such method
+        return db
 
     def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
+        inspection.connections += 1  # to cancel a statement
         mysql.inspect(ask, inspection)
         return self.create
+
+    def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
+        inspection.connections += 1  # as above
+        mysql.inspect_limits(ask, inspection)
 
     def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
         mysql.inspect_role(ask, inspection)
@@ -157,6 +205,7 @@ class SQLite(Engine):
     in_a_file = True
 
     def connect(self, endpoint: Endpoint) -> Any:
+        endpoint.refuse_options_but(())
         is_new = not Path(endpoint.path).exists()
         db = import_module("sqlite3").connect(endpoint.path, isolation_level=None)
         if db.execute(f"PRAGMA journal_mode{' = wal' * is_new}").fetchall() == [("wal",)]:
@@ -182,6 +231,7 @@ class DuckDB(Engine):
     in_a_file = True
 
     def connect(self, endpoint: Endpoint) -> Any:
+        endpoint.refuse_options_but(())
         return _driver("duckdb", "duckdb").connect(
             endpoint.path, config={"autoinstall_known_extensions": False}
         )

@@ -122,8 +122,7 @@ class _Place:
         self._engine.inspect_role(self._connection().rows, inspection)
         inspection.conclude()
         try:
-            for table in tables:
-                self._connection().run_or_cancel(f"DROP TABLE {table}")
+            self._engine.drop(self._connection().rows, self._connection().run_or_cancel, tables)
         except StatementError as error:
             raise UsageError(f"Can't remove {some_of(tables)} from {self._endpoint}: {error}.") from None
         if left := self._scratch_tables(others):

@@ -9,7 +9,8 @@ A transaction whose statement is blocked (`blocking.py`) loses its turns until t
     a reader began on a replica that lacked the commits before it.
 
 An anomaly counts in any trial, since it rests only on the results. Its absence counts only in one that ran as
-planned.
+planned, and in which the server *refused* nothing: each error was a conflict with another transaction, or a
+key that exists already.
 """
 
 from __future__ import annotations
@@ -48,6 +49,12 @@ REFUSED_COMMIT = re.compile(
 """Errors after which a commit has surely failed. After any other, it may have succeeded."""
 TIMED_OUT = re.compile(r"time[- ]?out|timed out", re.IGNORECASE)
 CONFLICT = re.compile(r"serializ|deadlock|conflict|restart(ing)? transaction", re.IGNORECASE)
+"""Errors that can end a wait for a lock while its holder goes on."""
+KEY_EXISTS = re.compile(
+    r"duplicate|unique (constraint|index)|violat.*(unique|primary key)|already exists", re.IGNORECASE
+)
+WRITES = ("update", "delete-where", "insert", "w")
+"""The actions of a history that write."""
 CONTROL_SECONDS = 0.25
 """The least time for the statements that begin and end a transaction, before they count as blocked."""
 LOCK_WAIT_FACTOR = 8
@@ -81,6 +88,8 @@ class Recording(NamedTuple):
     entries: list[dict[str, Any]]
     deviation: str = ""
     """Why it did not run as planned, as a clause."""
+    has_written: bool = False
+    """Whether a transaction committed a write."""
 
     @property
     def history(self) -> History:
@@ -141,7 +150,8 @@ class _Stepper:
         """When a transaction gave up locks."""
         self._deadlocked: set[Future[Answer]] = set()
         """The statements that were all blocked at once, when no transaction could go on."""
-        self._deviation = ""
+        self._deviation = self._refusal = ""
+        self._has_written = False
         self._lines: list[Line] = []
         self._entries: list[dict[str, Any]] = []
         self._transactions = []
@@ -191,7 +201,9 @@ class _Stepper:
             lines=tuple(self._lines),
             afterwards=(*afterwards, Line(0, f"DROP TABLE {SHOWN_TABLE}")),
         )
-        return Recording(self._trial, script, self._entries, self._deviation)
+        return Recording(
+            self._trial, script, self._entries, self._refusal or self._deviation, self._has_written
+        )
 
     def _take_turn(self, own: _Transaction) -> None:
         """Send the statements of one turn, or the rest of one that was blocked."""
@@ -257,6 +269,15 @@ class _Stepper:
             self._database.blocking.note(time.monotonic() - own.sent_at)
             self._upset("a statement was so slow that other transactions overtook it")
 
+    def _check_error(self, own: _Transaction, send: _Send, error: StatementError) -> None:
+        """Note if the server has refused a statement for a reason that lies outside the trial."""
+        has_rival = any(each.invocation for each in self._transactions if each is not own)
+        may_insert = send.sql == "COMMIT" or (send.statement and send.statement.kind in ("insert", "upsert"))
+        is_expected = (error.is_conflict and has_rival) or (may_insert and KEY_EXISTS.search(str(error)))
+        if not (is_expected or (TIMED_OUT.search(str(error)) and has_rival)):
+            refusal = f"the server refused {send.sql.split()[0]}: {self._shown(str(error))}"
+            self._refusal = self._refusal or refusal
+
     def _was_released(self, own: _Transaction) -> bool:
         """Return whether a blocked statement was answered soon after another transaction gave up locks."""
         if releases := self._releases[own.releases_seen :]:
@@ -274,6 +295,7 @@ class _Stepper:
         try:
             result = send.statement.result(answer.result()) if send.statement else answer.result()
         except StatementError as error:
+            self._check_error(own, send, error)
             is_unsure = send.sql == "COMMIT" and not REFUSED_COMMIT.search(str(error))
             own.todo.clear()
             own.connection.roll_back(probe(self._table))
@@ -283,6 +305,7 @@ class _Stepper:
             return f"error, then ROLLBACK: {self._shown(str(error))}"
         if not own.todo:
             self._log(own.number, "ok" if own.program.commits else "fail", "txn", own.results)
+            self._has_written |= own.program.commits and any(each[0] in WRITES for each in own.results)
         if send.statement is None:
             return ""
         own.results.append(send.statement.action(result))

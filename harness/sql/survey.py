@@ -67,6 +67,8 @@ class Column:
     """Why the last trial that doesn't count left its plan."""
     contended: int = 0
     """The trials in which two transactions committed."""
+    has_written: bool = False
+    """Whether a trial that counts has committed a write. Without one, nothing was tried."""
     seen: Counter[str] = field(default_factory=Counter)
     forbidden: set[str] = field(default_factory=set)
     """The anomalies of the trials that broke the definition."""
@@ -83,7 +85,18 @@ class Column:
     def untried(self) -> list[str]:
         """The anomalies that were not seen, and of which a known shape has not run as planned."""
         left = {ANOMALY_OF_SHAPE[each] for each in self.shapes_left}
-        return [each for each in POSSIBLE if not self.seen[each] and (each in left or not self.trials)]
+        return [each for each in POSSIBLE if not self.seen[each] and (each in left or not self.has_written)]
+
+    @property
+    def why_untried(self) -> str:
+        """A sentence on what kept some anomalies from being tried, unless there were just too few trials."""
+        if self.untried and self.deviation:
+            names = listed([in_words(each) for each in self.untried]) if self.has_written else "any anomaly"
+            why = f"the trials did not run as planned, because {self.deviation}"
+            return f"{self.level} was not tried for {names}: {why}."
+        if self.trials >= self.required and not self.has_written:
+            return f"{self.level} was not tried: no transaction committed a write."
+        return ""
 
     @property
     def held(self) -> list[str]:
@@ -114,13 +127,8 @@ class Column:
                 f"{self.level} violated {self.definition} in a trial, by {in_words(bad[0])}, but that did not"
                 " repeat on a fresh table.",
             )
-        if self.untried and self.deviation:
-            names = listed([in_words(each) for each in self.untried]) if self.trials else "any anomaly"
-            return result(
-                "unknown",
-                f"{self.level} was not tried for {names}: the trials did not run in their planned order,"
-                f" because {self.deviation}.",
-            )
+        if self.why_untried:
+            return result("unknown", self.why_untried)
         if self.untried:
             return result(
                 "unknown",
@@ -267,7 +275,8 @@ class Surveyor:
             self._fill(column, time.monotonic() + share)
             self.report(column)
             columns.append(column)
-        return Survey(self.where, columns, database.remarks)
+        untried = [each.why_untried for each in columns if each.why_untried and not each.is_expected]
+        return Survey(self.where, columns, [*database.remarks, *untried])
 
     def _fill(self, column: Column, deadline: float) -> None:
         attempts, deviations = Counter[tuple[str, bool]](), 0
@@ -298,6 +307,7 @@ class Surveyor:
         if finding or not recording.deviation:
             column.trials += 1
             column.contended += recording.commits > 1
+            column.has_written |= recording.has_written
         if finding:
             anomaly, is_forbidden = finding.anomaly, column.definition in finding.breaks
             column.seen[anomaly] += 1

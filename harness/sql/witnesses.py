@@ -88,8 +88,7 @@ def repeat(database: Database, level: str, trial: Schedule, anomaly: str) -> tup
     """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
     runs = []
     for _ in range(ATTEMPTS):
-        with database.fresh_table() as table:
-            recording = step_through(database, level, trial, table, careful=True)
+        recording = step_through(database, level, trial, database.fresh_table(), careful=True)
         found = finding_of(recording)
         if found and found.anomaly == anomaly:
             return recording, found

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import subprocess
 import threading
 import urllib.request
 from collections.abc import Callable, Sequence
@@ -10,7 +11,7 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from ..servers.own_servers import MariaDB, PostgreSQL, Redis, eventually, free_port, until
+from ..servers.own_servers import PASSWORD, MariaDB, MySQL, PostgreSQL, Redis, eventually, free_port, until
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 SECRET_KEY = "a-secret-key"
@@ -26,6 +27,8 @@ class Owner(NamedTuple):
     """Returns the last number that has reached the replica."""
     catalogue: Callable[[], object]
     """Returns the names of all that the servers hold."""
+    dump: Sequence[object] = ()
+    """The command of a backup."""
 
 
 @contextmanager
@@ -54,6 +57,29 @@ def working(owner):
     eventually(lambda: owner.copied() == written[-1])
 
 
+@contextmanager
+def backing_up(command):
+    """Make one backup after the other during a block, and yield the errors of those that fail."""
+    is_over, errors = threading.Event(), []
+
+    def work():
+        while command:
+            done = subprocess.run(
+                command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False
+            )
+            errors.extend([done.stderr] if done.returncode else [])
+            if is_over.wait(0.3):
+                return
+
+    thread = threading.Thread(target=work)
+    thread.start()
+    try:
+        yield errors
+    finally:
+        is_over.set()
+        thread.join()
+
+
 def connections_to(urls, states):
     """Count the servers' ends of connections to some endpoints."""
     ports = {int(url.rpartition(":")[2].partition("/")[0]) for url in urls}
@@ -65,15 +91,18 @@ def postgresql(own):
     import psycopg
 
     primary = PostgreSQL(own)
-    primary.ask("CREATE TABLE orders AS SELECT 0 AS n")
+    primary.ask(
+        "CREATE TABLE orders AS SELECT 0 AS n; CREATE ROLE shop LOGIN; ALTER TABLE orders OWNER TO shop"
+    )
     urls = [primary.url, primary.standby()]
     first, second = (own.enter(psycopg.connect(url, autocommit=True)) for url in urls)
     eventually(lambda: first.execute("SELECT state FROM pg_stat_replication").fetchone() == ("streaming",))
     return Owner(
-        urls,
+        [url.replace("test@", f"ann:{PASSWORD}@") for url in urls],
         lambda number: first.execute("UPDATE orders SET n = %s", (number,)),
         lambda: second.execute("TABLE orders").fetchone()[0],
         lambda: [db.execute("SELECT relname FROM pg_class ORDER BY 1").fetchall() for db in (first, second)],
+        primary.dump(primary.url.replace("test@", "shop@")),
     )
 
 
@@ -102,6 +131,30 @@ def mariadb(own):
         lambda: [
             each.ask("SHOW TABLES; SELECT LOCATE('-2-', @@gtid_binlog_state)") for each in (primary, replica)
         ],
+        primary.client("mariadb-dump", "--single-transaction", "test"),
+    )
+
+
+def mysql(own):
+    """The replica has the default settings, so it takes writes. Our account has no special right."""
+    import pymysql
+
+    gtids = ("--gtid-mode=ON", "--enforce-gtid-consistency=ON")
+    primary, replica = (MySQL(own, f"s{number}", f"--server-id={number}", *gtids) for number in (2, 1))
+    replica.follow(primary)
+    primary.ask("CREATE TABLE orders (n int); INSERT INTO orders VALUES (0)")
+    eventually(lambda: replica.ask("SELECT n FROM orders") == "0")
+    login = {"user": "ann", "password": PASSWORD, "database": "test"}
+    db = own.enter(pymysql.connect(host="127.0.0.1", port=primary.port, autocommit=True, **login))
+    return Owner(
+        [primary.url, replica.url],
+        lambda number: db.query(f"UPDATE orders SET n = {number}"),
+        lambda: int(replica.ask("SELECT n FROM orders")),
+        lambda: [
+            primary.ask("SHOW TABLES"),
+            replica.ask("SHOW TABLES; SELECT LOCATE(@@server_uuid, @@gtid_executed)"),
+        ],
+        primary.client("mysqldump", "--single-transaction", "--set-gtid-purged=OFF", "test"),
     )
 
 

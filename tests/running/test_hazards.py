@@ -1,7 +1,7 @@
 """Each way in which we could reach others is avoided, or refused before the first write."""
 
 import signal
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 
 import pytest
 
@@ -46,7 +46,7 @@ def assert_refused(ended, hazard):
 def server(require):
     require("psql")
     with servers("postgres") as own:
-        yield PostgreSQL(own, "wal_level=logical", "max_connections=30")
+        yield PostgreSQL(own, "wal_level=logical", "max_connections=30", "track_activities=off")
 
 
 @pytest.fixture
@@ -126,16 +126,78 @@ def test_postgresql_is_inspected(database, server, statement, hazard):
             inspection.conclude()
 
 
-@pytest.mark.every_push
-def test_a_standby_that_is_away_costs_two_connections_a_client_and_none_stays(splitbrain, server):
+def test_a_crash_that_empties_our_unlogged_tables_is_no_lost_write(splitbrain, published):
+    """TRUNCATE does to the tables what a crash does, and leaves the server to the other tests."""
+    import psycopg
+
+    url, _ = published
+    process = splitbrain.start(
+        "run", "postgresql", "--at", url, "--workload=set", "--time-limit=3", "--recovery=1"
+    )
+    with psycopg.connect(url, autocommit=True) as db:
+        ours = "SELECT relname FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1"
+        eventually(lambda: db.execute(ours).fetchall())
+        tables = [name for (name,) in db.execute(ours)]
+        eventually(lambda: db.execute(f"SELECT count(*) > 5 FROM {tables[-1]}").fetchone()[0])
+        eventually(lambda: db.execute(f"TRUNCATE {', '.join(tables)}"))
+    ended = splitbrain.finish(process)
+    assert (ended.code, "has emptied our tables, which we made unlogged" in ended.said) == (2, True), ended
+
+
+def test_tables_are_dropped_only_between_dumps(database, monkeypatch):
+    import psycopg
+
+    from splitbrain.errors import UndecidedError
+    from splitbrain.running.sql_servers import postgresql_dumps
+
+    url, ask = database
+    ask("CREATE TABLE splitbrain_t ()")
+    monkeypatch.setattr(postgresql_dumps, "WAIT_SECONDS", 0.5)
+    with psycopg.connect(url, autocommit=True) as db, ExitStack() as dumps:
+
+        def rows(query):
+            return db.execute(query).fetchall()
+
+        def after_a_dump_has_begun(statement):
+            dump = dumps.enter_context(psycopg.connect(url, application_name="pg_dump"))
+            try:
+                db.execute(statement)
+            finally:
+                dump.execute("LOCK splitbrain_t IN ACCESS SHARE MODE")
+
+        with pytest.raises(UndecidedError, match="A pg_dump has our tables locked"):
+            postgresql_dumps.drop(rows, after_a_dump_has_begun, ["splitbrain_t"])
+        dumps.close()
+        postgresql_dumps.drop(rows, db.execute, ["splitbrain_t"])
+
+
+@pytest.mark.parametrize(
+    "way",
+    [
+        pytest.param("direct", marks=pytest.mark.every_push),
+        pytest.param("pooled", marks=pytest.mark.needs("pgbouncer")),
+    ],
+)
+def test_a_standby_that_is_away_costs_two_connections_a_client_and_none_stays(splitbrain, server, way):
+    """The server doesn't say what its sessions do, so only our own count can hold us back."""
+
     def name_standby(name):
         server.ask(f"ALTER SYSTEM SET synchronous_standby_names = '{name}'")
         server.ask("SELECT pg_reload_conf()")
 
     def ours():
-        return int(server.ask("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'splitbrain'"))
+        waiting = " AND wait_event = 'SyncRep'" * (way == "pooled")  # a pooler keeps its idle connections
+        query = f"SELECT count(*) FROM pg_stat_activity WHERE application_name = 'splitbrain'{waiting}"
+        return int(server.ask(query))
 
-    options = ["--at", server.url, "--operation-timeout", 0.4, "--time-limit", 100]
+    options = [
+        "--at",
+        server.pooled() if way == "pooled" else server.url,
+        "--operation-timeout",
+        0.4,
+        "--time-limit",
+        100,
+    ]
     name_standby("gone")
     try:
         process = splitbrain.start("run", "postgresql", *options)
@@ -151,7 +213,7 @@ def test_a_standby_that_is_away_costs_two_connections_a_client_and_none_stays(sp
         process.send_signal(signal.SIGINT)
         assert "may still be" not in splitbrain.finish(process).said
         # A connection that is being closed may be counted beside its successor.
-        assert 4 < sorted(counts)[-3] <= 2 * 4 + 1
+        assert (0 if way == "pooled" else 4) < sorted(counts)[-3] <= 2 * 4 + 1
         eventually(lambda: ours() == 0)
         assert not server.ask("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
     finally:
@@ -222,7 +284,54 @@ def test_an_account_that_may_not_look_is_told_so_and_the_options_of_redis_py_wor
     options = "socket_timeout=5&health_check_interval=9&retry_on_timeout=true&db=1&client_name=me"
     for url in (f"redis://ann:any@127.0.0.1:{redis.port}?{options}", f"unix://ann:any@{socket}?{options}"):
         ended = splitbrain("run", "redis", "--at", url, *BRIEFLY)
-        assert "whether it is near its maxmemory" in ended.said, ended
+        assert "whether it is near its maxmemory" in ended.out.replace("\n    ", " "), ended
+
+
+@pytest.mark.needs("redis-server")
+def test_what_was_not_checked_is_said_before_the_first_write(splitbrain, own):
+    redis = Redis(own, "--user", "ann", "on", "nopass", "~*", "+@all", "-@dangerous")
+    redis.db.client_pause(600_000, all=False)  # so that no write can come first
+    process = splitbrain.start("run", "redis", "--at", redis.url.replace("//", "//ann:any@"))
+    assert any("Not checked" in line for line in process.stderr)
+    assert not redis.db.keys()
+    process.kill()
+    splitbrain.finish(process)
+
+
+@pytest.mark.needs("redis-server")
+def test_our_keys_are_deleted_by_name_also_after_a_sigkill(splitbrain, own):
+    redis = Redis(own)
+    run = ["run", "redis", "--at", redis.url, "--workload", "kv"]
+    splitbrain(*run, *BRIEFLY)
+    assert not redis.db.keys()
+    process = splitbrain.start(*run, "--time-limit", 100)
+    eventually(lambda: redis.db.dbsize() > 3)
+    process.kill()
+    splitbrain.finish(process)
+    assert splitbrain("clean").out.startswith("Removed splitbrain_")
+    assert not redis.db.keys()
+    assert "cmdstat_scan" not in redis.db.info("commandstats")
+    assert not any((splitbrain.folder / "state/splitbrain/visits").iterdir())
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        (["run", "etcd", "--at", "https://127.0.0.1:{}?ca_cert=a"], "unknown (did you mean cacert?)"),
+        (["run", "s3", "--at", "http://ann@127.0.0.1:{}/shop?profile=a"], "'profile' of http://"),
+        (["run", "redis", "--at", "redis://127.0.0.1:{}?colour=red"], "colour"),
+        (["run", "redis", "--at", "redis://127.0.0.1:{}?tls"], "the option tls has no value"),
+        (["run", "redis", "--at", "redis://127.0.0.1:{}?ssl=require"], "the option ssl can't be 'require'"),
+        (["run", "mongodb", "--at", "mongodb://127.0.0.1:{}/shop?colour=red"], "colour"),
+        (["sql", "mysql://127.0.0.1:{}/shop?colour=red"], "colour"),
+        (["sql", "postgresql://127.0.0.1:{}/shop?colour=red"], "colour"),
+        (["sql", "sqlite:shop.db?mode=ro"], "it takes none"),
+    ],
+)
+def test_an_unknown_option_of_a_url_is_refused(splitbrain, words, said):
+    with dead_port() as port:
+        ended = splitbrain(*(word.format(port) for word in words))
+    assert (ended.code, said in ended.said) == (64, True), ended
 
 
 @pytest.mark.needs("redis-server")
@@ -327,6 +436,35 @@ def test_a_bucket_that_locks_objects_is_refused_and_what_stays_is_named(splitbra
     )
 
 
+@pytest.mark.nightly
+@pytest.mark.needs("minio")
+def test_temporary_credentials_work(splitbrain, own):
+    from botocore.config import Config
+    from botocore.session import Session
+
+    url, db = owners.minio(own)
+    db.create_bucket(Bucket="shop")
+    sts = Session().create_client(
+        "sts", "us-east-1", endpoint_url=db.meta.endpoint_url, aws_access_key_id="ann",
+        aws_secret_access_key=owners.SECRET_KEY, config=Config(proxies={}, defaults_mode="legacy"),
+    )  # fmt: skip
+    own.at_exit(sts.close)
+    given = sts.assume_role(RoleArn="arn:minio:iam:::role/any", RoleSessionName="test")["Credentials"]
+    token, secret = given["SessionToken"], {"SPLITBRAIN_PASSWORD": given["SecretAccessKey"]}
+    temporary = f"http://{given['AccessKeyId']}@{url.partition('@')[2]}/shop"
+    for at, variables in (
+        (f"{temporary}?session_token={token}", secret),
+        (temporary, {**secret, "AWS_SESSION_TOKEN": token}),
+        (f"{url}/shop", {"AWS_SESSION_TOKEN": token, "AWS_ACCESS_KEY_ID": given["AccessKeyId"]}),
+    ):
+        ended = splitbrain(
+            "run", "s3", "--at", at, "--workload=plain-objects", *BRIEFLY, "--json", **variables
+        )
+        assert ended.json["operations"], ended
+        assert not owners.keys_in(db, "shop")
+    assert not splitbrain.files_with(token)
+
+
 @pytest.mark.parametrize(
     ("answers", "hazard"),
     [
@@ -361,7 +499,7 @@ def test_a_buckets_configuration_is_inspected(answers, hazard):
     class Store:
         def __getattr__(self, call):
             def answer(**_):
-                if isinstance(found := answers.get(call, 501), int):
+                if isinstance(found := answers.get(call, {} if call == "delete_object" else 501), int):
                     raise ClientError({"ResponseMetadata": {"HTTPStatusCode": found}}, call)
                 return found
 

@@ -98,6 +98,10 @@ class PostgreSQL:
         until(lambda: self.ask("SELECT 1", url))
         return url
 
+    def dump(self, url):
+        """Return the command of a backup."""
+        return [self._bin / "pg_dump", "--file", os.devnull, url]
+
     def ask(self, statement, url=None):
         return subprocess.check_output(["psql", "-XAtc", statement, url or self.url], text=True).strip()
 
@@ -129,15 +133,52 @@ class MariaDB:
         until(lambda: self.ask("SET sql_log_bin = 0; CREATE USER ann; GRANT ALL ON *.* TO ann"))
         self.url = f"mariadb://ann@127.0.0.1:{self.port}/test"
 
+    def client(self, program, *words):
+        return [program, "--no-defaults", self._socket, "-uroot", *words]
+
     def ask(self, statement):
-        client = ["mariadb", "--no-defaults", self._socket, "-uroot", "-Ne", statement, "test"]
-        return subprocess.check_output(client, text=True).strip()
+        return subprocess.check_output(self.client("mariadb", "-Ne", statement, "test"), text=True).strip()
 
     def follow(self, primary):
         self.ask(
             f"CHANGE MASTER TO master_host = '127.0.0.1', master_port = {primary.port}, master_user = 'ann'; "
             "START SLAVE"
         )
+
+
+MYSQL_PROGRAMS = Path(os.environ.get("SPLITBRAIN_MYSQL", "/opt/mysql/bin"))
+"""The folder of MySQL's programs. It is not on the PATH, since MariaDB has programs of the same names."""
+MYSQLD = str(MYSQL_PROGRAMS / "mysqld")
+
+
+class MySQL:
+    """MySQL 8 or later. The account `ann` has all rights on the database `test`, and no other."""
+
+    def __init__(self, own, name="data", *settings):
+        self.port, self._socket = free_port(), f"--socket={own.folder}/{name}.socket"
+        storage = ["--no-defaults", "--innodb-redo-log-capacity=8M", "--innodb-flush-method=nosync"]
+        if not (own.folder / "new").exists():
+            own.run(MYSQLD, *storage, f"--datadir={own.folder}/new", "--initialize-insecure")
+            (own.folder / "new/auto.cnf").unlink()  # so that each copy gets a UUID of its own
+        own.run("cp", "-a", "new", name)
+        options = [f"--datadir={own.folder}/{name}", "--bind-address=127.0.0.1", f"--port={self.port}"]
+        options += [self._socket, "--mysqlx=OFF", "--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0"]
+        own.start(self.port, MYSQLD, *storage, *options, "--skip-name-resolve", *settings, stop=9)
+        until(lambda: subprocess.check_output(self.client("mysql", "-e", "SELECT 1")))
+        accounts = f"CREATE USER ann IDENTIFIED BY '{PASSWORD}', copy; GRANT REPLICATION SLAVE ON *.* TO copy"
+        setup = f"SET sql_log_bin = 0; CREATE DATABASE test; {accounts}; GRANT ALL ON test.* TO ann"
+        subprocess.run(self.client("mysql", "-e", setup), check=True)
+        self.url = f"mysql://ann:{PASSWORD}@127.0.0.1:{self.port}/test"
+
+    def client(self, program, *words):
+        return [MYSQL_PROGRAMS / program, "--no-defaults", self._socket, "-uroot", *words]
+
+    def ask(self, statement):
+        return subprocess.check_output(self.client("mysql", "-Ne", statement, "test"), text=True).strip()
+
+    def follow(self, primary, channel=""):
+        source = f"SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {primary.port}, SOURCE_USER = 'copy'"
+        self.ask(f"CHANGE REPLICATION SOURCE TO {source} FOR CHANNEL '{channel}'; START REPLICA")
 
 
 class Redis:
@@ -153,14 +194,17 @@ class Redis:
         self.db = own.enter(redis.from_url(self.url, decode_responses=True, single_connection_client=True))
 
 
-def proxy(own, port, delay):
-    """Return the port of a proxy, which holds back each piece of a request for `delay(piece)` seconds."""
+def proxy(own, port, delay, rewrite=bytes):
+    """Return the port of a proxy, which holds back each piece of a request for `delay(piece)` seconds.
 
-    def pump(source, target, seconds):
+    The server gets `rewrite(piece)`.
+    """
+
+    def pump(source, target, seconds, change):
         with suppress(OSError):
             while data := source.recv(65536):
                 time.sleep(seconds(data))
-                target.sendall(data)
+                target.sendall(change(data))
             target.shutdown(socket.SHUT_WR)
 
     class Handler(socketserver.BaseRequestHandler):
@@ -168,8 +212,10 @@ def proxy(own, port, delay):
             with socket.create_connection(("127.0.0.1", port)) as server:
                 for each in (server, self.request):
                     each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                threading.Thread(target=pump, args=(self.request, server, delay), daemon=True).start()
-                pump(server, self.request, lambda _data: 0)
+                threading.Thread(
+                    target=pump, args=(self.request, server, delay, rewrite), daemon=True
+                ).start()
+                pump(server, self.request, lambda _data: 0, bytes)
 
     listener = own.enter(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler))
     listener.daemon_threads, listener.block_on_close = True, False

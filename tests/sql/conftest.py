@@ -46,7 +46,8 @@ def splitbrain(tmp_path):
 def postgresql(require):
     require("psql")
     with servers("postgres") as own:
-        yield PostgreSQL(own)
+        # Once a small table is analyzed, each statement scans all of it, and more serializable trials abort.
+        yield PostgreSQL(own, "autovacuum=off")
 
 
 @pytest.fixture(scope="module")

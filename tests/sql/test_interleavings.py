@@ -1,4 +1,4 @@
-"""A trial counts only if it ran in its planned order."""
+"""A trial counts only if it ran in its planned order, and the server refused none of its statements."""
 
 import re
 import time
@@ -9,8 +9,9 @@ from splitbrain.running.endpoints import Endpoint
 from splitbrain.sql.database import open_database
 from splitbrain.sql.engines import MySQL, PostgreSQL, SQLite
 from splitbrain.sql.stepper import step_through
+from splitbrain.sql.survey import POSSIBLE, Surveyor
 from splitbrain.sql.trials import ANOMALY_OF_SHAPE
-from splitbrain.sql.witnesses import finding_of
+from splitbrain.sql.witnesses import Spec, finding_of
 
 from ..servers.own_servers import dead_port, proxy, servers
 
@@ -35,6 +36,53 @@ def test_a_write_that_is_overtaken_because_it_is_slow_does_not_count():
         ).deviation
         engine.seconds = 0.05 + 3 * database.blocking.patience(careful=True)
         assert "so slow" in step_through(database, "SERIALIZABLE", REPEATED_READ, database.table).deviation
+
+
+class Refusing(SQLite):
+    """Once it has an `error`, it gives that for each statement that begins with one of some `words`."""
+
+    error, words = None, ("UPDATE", "INSERT", "DELETE")
+
+    def execute(self, db, cursor, statement):
+        if self.error and db.in_transaction and statement.startswith(self.words):
+            raise self.error
+        return super().execute(db, cursor, statement)
+
+
+class StateError(Exception):
+    def __init__(self, message, sqlstate):
+        super().__init__(message)
+        self.sqlstate = sqlstate
+
+
+@pytest.mark.parametrize(
+    ("error", "is_conflict"),
+    [
+        (OSError("the disk is full"), False),
+        (OSError("writes are not supported at SERIALIZABLE"), False),
+        (StateError("the policy on conflicts forbids this", "42501"), False),
+        (StateError("Zugriff nicht möglich", "40001"), True),
+        (OSError("(1020, Record has changed since last read)"), True),
+    ],
+)
+def test_an_error_spoils_a_trial_unless_it_is_a_conflict(error, is_conflict):
+    engine = Refusing()
+    with open_database(engine, Endpoint.parse("sqlite:")) as database:
+        engine.error = error
+        deviation = step_through(database, "SERIALIZABLE", LOST_UPDATE, database.table).deviation
+        assert deviation.startswith("the server refused UPDATE") is not is_conflict
+
+
+@pytest.mark.slow
+def test_a_level_at_which_no_write_commits_is_not_tried(tmp_path):
+    engine = Refusing()
+    with open_database(engine, Endpoint.parse("sqlite:")) as database:
+        engine.error = OSError("could not serialize access")
+        where = Spec(system="sql-sqlite", engine="sqlite", endpoint="sqlite:", seed=1)
+        survey = Surveyor(database, where, tmp_path, trials=100).survey((), {})
+    [column] = survey.columns
+    assert (survey.verdict.valid, column.held, column.untried) == ("unknown", [], list(POSSIBLE))
+    assert "SERIALIZABLE was not tried" in survey.verdict.reason
 
 
 def test_a_timeout_counts_only_as_the_end_of_a_deadlock():

@@ -136,8 +136,9 @@ def test_the_password_is_nowhere_and_a_stored_run_contacts_nothing_unless_allowe
 def test_a_missing_right_is_one_sentence(splitbrain, postgresql):
     postgresql.ask("CREATE ROLE reader LOGIN")
     ended = splitbrain("sql", postgresql.url.replace("test@", "reader@"))
-    assert (ended.code, len(ended.err.splitlines())) == (64, 1)
-    assert "Can't create a scratch table" in ended.err
+    of_backups, error = ended.err.splitlines()
+    assert (ended.code, "pg_dump" in of_backups) == (64, True)
+    assert "Can't create a scratch table" in error
 
 
 @pytest.mark.nightly

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 
-from ...support.server_records import AT_CONNECTION_LIMIT
+from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
 from .attempts import FOREVER, Attempt
 from .objections import Excuse
@@ -126,8 +126,10 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
     mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
     if 2 * len(mistakes) > len(refusals):
         return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
-    if 2 * sum(attempt.error == AT_CONNECTION_LIMIT for attempt in refusals) > len(refusals):
-        return Excuse(Cause.SET_UP, f"most were {AT_CONNECTION_LIMIT}; give its library the `timeout`")
+    held_back = [str(attempt.error) for attempt in refusals if str(attempt.error).startswith(NOT_SENT)]
+    if 2 * len(held_back) > len(refusals):
+        advice = "; give its library the `timeout`" * (held_back[-1] == AT_CONNECTION_LIMIT)
+        return Excuse(Cause.SET_UP, f"most were {held_back[-1]}{advice}")
     aborted = {attempt.f for attempt in refusals if attempt.is_abort}
     # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
     if aborted - {"txn"} or (aborted and len(refusals) < MIN_ABORTS):

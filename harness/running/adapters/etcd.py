@@ -8,7 +8,7 @@ from typing import Any
 
 import etcd3gw
 
-from splitbrain.running.hazards import QUOTA, Inspection
+from splitbrain.running.hazards import QUOTA, Absent, Answer, Inspection, Unknown
 from splitbrain.servers import ServerNode
 from splitbrain.servers.adapters.etcd import Etcd
 
@@ -24,6 +24,7 @@ class RunningEtcd(Etcd):
     def connect(self, node: ServerNode, timeout: float) -> Any:
         assert node.endpoint is not None
         endpoint, files = node.endpoint, node.endpoint.options
+        endpoint.refuse_options_but(("cacert", "cert", "key"))
         db = etcd3gw.client(
             node.address, node.port, timeout=timeout, api_path="/v3/",
             protocol="https" if endpoint.scheme == "https" else "http",
@@ -36,18 +37,34 @@ class RunningEtcd(Etcd):
                 "token"
             ]
         else:
-            db.status()  # so that a member that is down fails an operation, instead of leaving it unknown
+            # So that a member that is down fails an operation, instead of leaving it unknown.
+            db.session.get(_url_of(db, "version"), timeout=timeout)
         return db
 
     def close(self, db: Any) -> None:
         db.session.close()
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> None:
-        status, quota = db.status(), USUAL_QUOTA_BYTES
-        with inspection.looking_for(QUOTA, "its quota, which is taken to be the usual 2 GiB"):
-            quota = int(status.get("dbSizeQuota") or _quota_in_metrics(db, self.timeout))
-        harm = "etcd would then refuse all writes until its owner compacts it"
-        inspection.check_room(QUOTA, quota - int(status["dbSize"]), "quota-backend-bytes", harm)
+        def lack_of_room(size: float, quota: float) -> Answer:
+            harm = "etcd would then refuse all writes until its owner compacts it"
+            free = int(quota - size) if quota > 0 else sys.maxsize
+            return inspection.lack_of_room(free, "quota-backend-bytes", harm)
+
+        def by_status() -> Answer:  # it has the quota since etcd 3.6, and may be refused to all but root
+            status = db.status()
+            return lack_of_room(int(status["dbSize"]), int(status["dbSizeQuota"]) or USUAL_QUOTA_BYTES)
+
+        def by_metrics() -> Answer:
+            metrics = db.session.get(_url_of(db, "metrics"), timeout=self.timeout)
+            metrics.raise_for_status()
+            size = _metric(metrics.text, r"etcd_(?:debugging_)?mvcc_db_total_size_in_bytes")
+            return lack_of_room(size, _metric(metrics.text, "etcd_server_quota_backend_bytes"))
+
+        def by_usual_quota() -> Answer:
+            answer = lack_of_room(int(db.status()["dbSize"]), USUAL_QUOTA_BYTES)
+            return Unknown("its quota may be below the usual one") if answer == Absent() else answer
+
+        inspection.look_for(QUOTA, "whether it is near its quota", by_status, by_metrics, by_usual_quota)
 
     def form(self, dbs: Sequence[Any]) -> None:
         dbs[0].put(f"{self.guest_prefix}ready", "0")
@@ -62,11 +79,10 @@ class RunningEtcd(Etcd):
         db.delete_prefix(self.guest_prefix)
 
 
-def _quota_in_metrics(db: Any, timeout: float) -> float:
-    """Return the quota of a member before etcd 3.6, whose status lacks it."""
-    answer = db.session.get(db.get_url("").removesuffix("v3/") + "metrics", timeout=timeout)
-    answer.raise_for_status()
-    found = re.search(r"^etcd_server_quota_backend_bytes (\S+)", answer.text, re.MULTILINE)
-    if found is None:
-        raise LookupError("its metrics don't have it")
-    return float(found[1]) if float(found[1]) > 0 else sys.maxsize
+def _url_of(db: Any, page: str) -> str:
+    """Return the URL of a page that lies beside the API."""
+    return f"{db.get_url('').removesuffix('v3/')}{page}"
+
+
+def _metric(text: str, name: str) -> float:
+    return float(re.findall(rf"^{name} (\S+)", text, re.MULTILINE)[0])

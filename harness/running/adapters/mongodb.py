@@ -9,7 +9,17 @@ from pymongo.errors import NotPrimaryError
 from pymongo.read_concern import ReadConcern
 from pymongo.uri_parser import parse_uri
 
-from splitbrain.running.hazards import CHANGE_FEED, CONNECTIONS, REPLICA, Inspection
+from splitbrain.running.hazards import (
+    CHANGE_FEED,
+    CONNECTIONS,
+    EMPTY,
+    REPLICA,
+    Absent,
+    Answer,
+    Inspection,
+    Unknown,
+    present_if,
+)
 from splitbrain.servers import Failed, ServerNode
 from splitbrain.servers.adapters.mongodb import Db, MongoDB
 
@@ -20,6 +30,7 @@ OVERRULED = (
     *("timeoutms", "sockettimeoutms", "wtimeoutms", "serverselectiontimeoutms", "servermonitoringmode"),
 )
 """The options of a URL that the test has to set itself."""
+DUMPS = "A mongodump of this database may fail if it is under way when we drop our collection."
 
 
 class RunningMongoDB(MongoDB):
@@ -43,6 +54,10 @@ class RunningMongoDB(MongoDB):
         login = f"{quote(endpoint.user, '')}{endpoint.password and ':'}{quote(endpoint.password, '')}@"
         query = urlencode(options | {"w": w}, quote_via=quote)
         url = f"mongodb://{login if endpoint.user else ''}{host}/{quote(endpoint.database)}?{query}"
+        if blank := [
+            name for name, value in options.items() if not value and name.lower() != "readpreferencetags"
+        ]:
+            raise ValueError(f"the option {blank[0]} has no value")
         parse_uri(url)  # the client would only warn of a wrong option
         # With timeoutMS the server, too, gives up on an operation, even if it waits for a majority.
         client: MongoClient[Any] = MongoClient(
@@ -61,25 +76,42 @@ class RunningMongoDB(MongoDB):
 
     def inspect_as_guest(self, db: Db, inspection: Inspection) -> None:
         admin, database = db.own.admin, db.cells.database.name
-        with inspection.looking_for(CONNECTIONS, "how many connections are free"):
+
+        def lack_of_connections() -> Answer:
             free = admin.command("serverStatus")["connections"]["available"]
-            inspection.check_connections(free + 2, "maxIncomingConnections")
-        with inspection.looking_for(CHANGE_FEED, "whether a change stream would pass our writes on"):
-            of_many = {"$in": [f"{database}.$cmd.aggregate", "admin.$cmd.aggregate"]}
-            streams = {"ns": of_many, "cursor.originatingCommand.pipeline.0.$changeStream": {"$exists": True}}
+            return inspection.lack_of_connections(free + 2, "maxIncomingConnections")
+
+        def change_stream() -> Answer:
             everything = {"$currentOp": {"allUsers": True, "idleCursors": True}}
-            if list(admin.aggregate([everything, {"$match": streams}, {"$limit": 1}])):
-                inspection.found(
-                    CHANGE_FEED, f"a change stream on all of {database} would pass our writes on"
-                )
-        hello = admin.command("hello")
-        if "setName" not in hello and hello.get("msg") != "isdbgrid":
-            with inspection.looking_for(REPLICA, "whether it is a member that was restarted on its own"):
-                if db.own.local.system.replset.find_one():
-                    inspection.found(
-                        REPLICA,
-                        "it is a member of a replica set that runs on its own, and would then diverge",
-                    )
+            fields = {"$project": {"ns": True, "pipeline": "$cursor.originatingCommand.pipeline"}}
+            operations = list(admin.aggregate([everything, fields]))
+            if not operations:  # not even this one is listed
+                return Unknown(EMPTY)
+            of_many = (f"{database}.$cmd.aggregate", "admin.$cmd.aggregate")
+            stages = [
+                stage
+                for each in operations
+                if each.get("ns") in of_many
+                for stage in each.get("pipeline", ())
+            ]
+            harm = f"a change stream on all of {database} would pass our writes on"
+            return present_if(any("$changeStream" in stage for stage in stages), harm)
+
+        def member_on_its_own() -> Answer:
+            hello = admin.command("hello")
+            if "setName" in hello or hello.get("msg") == "isdbgrid":
+                return Absent()
+            harm = "it is a member of a replica set that runs on its own, and would then diverge"
+            # Not `count`, whose answer can be wrong after a crash.
+            return present_if(db.own.local.command("find", "system.replset")["cursor"]["firstBatch"], harm)
+
+        # The usual role, readWrite, may ask none of these.
+        inspection.look_for(CONNECTIONS, "how many connections are free", lack_of_connections)
+        inspection.look_for(CHANGE_FEED, "whether a change stream would pass our writes on", change_stream)
+        inspection.look_for(
+            REPLICA, "whether it is a member that was restarted on its own", member_on_its_own
+        )
+        inspection.warnings.append(DUMPS)
 
     def form(self, dbs: Sequence[Db]) -> None:
         self.write(dbs[0], "ready", 0)

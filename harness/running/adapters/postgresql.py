@@ -1,34 +1,51 @@
 """PostgreSQL with `--at`. The query of the URL has libpq's parameters, such as `sslmode`."""
 
-import os
-import socket
-from collections.abc import Iterator, Mapping, Sequence
+import math
+import time
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import cached_property
-from threading import Timer
+from functools import cached_property, partial
 from typing import Any
-from weakref import WeakSet
 
 import psycopg
 
+from splitbrain.running.connection_books import ConnectionBooks
 from splitbrain.running.hazards import Inspection
-from splitbrain.running.sql_servers import postgresql
+from splitbrain.running.sql_servers import postgresql, postgresql_dumps
 from splitbrain.servers import Aborted, Failed, ServerNode
 from splitbrain.servers.adapter import HEARTBEAT_KEY
 from splitbrain.servers.adapters.postgresql import STATEMENTS, Db, PostgreSQL
-from splitbrain.support.server_records import WRITES_HELD_BACK
+from splitbrain.support.server_records import NOT_SENT, WRITES_HELD_BACK
 from splitbrain.systems.topology import Up
 
 REGISTERS = ("register", "read-write")
 LOCK_MILLISECONDS = 500
 DDL_SECONDS = 25.0
 """A distributed database that speaks this protocol may take long to create or drop a table."""
-OUR_STATEMENTS = """
-    FROM pg_stat_activity WHERE usename = session_user AND state = 'active' AND pid <> pg_backend_pid()"""
-ABANDONED = f"""
-    SELECT count(*) {OUR_STATEMENTS} AND strpos(query, %s) > 0
-    AND xact_start < clock_timestamp() - %s * interval '1 second'"""
-CANCEL = f"SELECT pg_cancel_backend(pid) {OUR_STATEMENTS} AND query = %s"
+CANARY_KEY = "unlogged"
+"""A row that only the emptying of an unlogged table removes."""
+EMPTIED = f"{NOT_SENT}a crash or a failover has emptied our tables, which we made unlogged"
+REFUSALS = (psycopg.ProgrammingError, psycopg.NotSupportedError)
+"""The errors of another engine, or of an account that lacks a right."""
+
+
+class TimedConnection(psycopg.Connection):  # type: ignore[misc]  # psycopg is optional, so it has no types here
+    """Stops waiting at a deadline, and leaves the connection open. libpq has no timeout for an answer."""
+
+    deadline = math.inf
+
+    def wait(self, gen: Generator[Any, Any, Any], *more: Any, **named: Any) -> Any:
+        return super().wait(self._until_deadline(gen), *more, **named)
+
+    def _until_deadline(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
+        try:
+            awaited = next(steps)
+            # psycopg resumes us ten times a second, even if the socket is not ready.
+            while (ready := (yield awaited)) or time.monotonic() < self.deadline:
+                awaited = steps.send(ready)
+        except StopIteration as end:
+            return end.value
+        raise TimeoutError("no answer in time")
 
 
 class RunningPostgreSQL(PostgreSQL):
@@ -45,9 +62,8 @@ class RunningPostgreSQL(PostgreSQL):
     _is_unlogged = False
 
     @cached_property
-    def _may_write(self) -> WeakSet[Db]:
-        """The connections that found no abandoned commit."""
-        return WeakSet()
+    def _books(self) -> ConnectionBooks:
+        return ConnectionBooks()
 
     @classmethod
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
@@ -59,15 +75,36 @@ class RunningPostgreSQL(PostgreSQL):
 
     def connect(self, node: ServerNode, timeout: float) -> Db:
         assert node.endpoint is not None
-        db: Db = postgresql.connect(psycopg, node.endpoint, timeout, node.port)
+        connect = partial(postgresql.connect, psycopg, node.endpoint, timeout, node.port, TimedConnection)
+        db: Db = self._books.open(node.name, connect, TimedConnection.fileno)
+        try:
+            with suppress(*REFUSALS):
+                self._books.name_server(db, self._ask(db, "SELECT pg_postmaster_start_time()::text"))
+        except BaseException:
+            self.close(db)
+            raise
         return db
 
+    def close(self, db: Db) -> None:
+        self._books.close(db)
+
     def inspect_as_guest(self, db: Db, inspection: Inspection) -> None:
+        self._books.limit = inspection.connections
         self._is_unlogged |= postgresql.inspect(lambda query: db.execute(query).fetchall(), inspection)
 
     def form(self, dbs: Sequence[Db]) -> None:
-        with self._housekeeping(dbs[0], DDL_SECONDS):
-            self._create_tables(dbs[0], "UNLOGGED TABLE" if self._is_unlogged else "TABLE")
+        try:
+            self._create(dbs[0], postgresql_dumps.GRANT)
+        except REFUSALS:  # another engine may lack such a grant
+            self._create(dbs[0], "")
+
+    def _create(self, db: Db, grant: str) -> None:
+        with self._housekeeping(db, DDL_SECONDS):
+            self._create_tables(db, "UNLOGGED TABLE" if self._is_unlogged else "TABLE")
+            if grant:
+                db.execute(grant.format(table=", ".join(self._tables)))
+            if self._is_unlogged:
+                self._execute(db, STATEMENTS["w"], {"name": CANARY_KEY, "value": 0})
 
     def ready(self, db: Db) -> None:
         self.read(db, "ready")
@@ -106,47 +143,50 @@ class RunningPostgreSQL(PostgreSQL):
             return [name for (name,) in tables]
 
     def remove_guest(self, db: Db) -> None:
-        with suppress(psycopg.ProgrammingError, psycopg.NotSupportedError):  # as in `_has_abandoned_commits`
-            db.execute(CANCEL, (self._commit,))  # those that wait for a standby have our tables locked
-        with self._housekeeping(db, DDL_SECONDS):
-            db.execute(f"SET LOCAL lock_timeout = {round(500 * self.timeout)}")
-            self._execute(db, "DROP TABLE IF EXISTS {cells}, {items}, {sets}")
+        def run(statement: str) -> None:
+            with self._housekeeping(db, DDL_SECONDS):
+                db.execute(f"SET LOCAL lock_timeout = {round(500 * self.timeout)}; {statement}")
+
+        # Commits that wait for a standby have our tables locked, and nobody else writes to those.
+        writers = f"pg_locks WHERE mode = 'RowExclusiveLock' AND {postgresql_dumps.on_tables(self._tables)}"
+        with suppress(*REFUSALS):
+            self._ask(db, f"SELECT pg_cancel_backend(pid) FROM (SELECT DISTINCT pid FROM {writers}) AS ours")
+        postgresql_dumps.drop(partial(self._ask, db), run, self._tables)
 
     @property
-    def _commit(self) -> str:
-        """A COMMIT that the server's list of sessions shows to be this run's."""
-        return f"COMMIT /* {self.guest_prefix} */"
+    def _tables(self) -> list[str]:
+        return [self.guest_prefix + name for name in ("cells", "items", "sets")]
+
+    def _ask(self, db: Db, query: str) -> Any:
+        with self._within(db, self.timeout):
+            return db.execute(query).fetchall()
 
     @contextmanager
     def _transaction(self, db: Db) -> Iterator[None]:
         level = self.settings["isolation"].upper().replace("-", " ")
-        with _hanging_up(db, self.timeout):
-            # A standby refuses to be serializable.
-            if level == "SERIALIZABLE" and db.execute("SELECT pg_is_in_recovery()").fetchone() == (True,):
-                level = "REPEATABLE READ"
+        # A standby refuses to be serializable.
+        if level == "SERIALIZABLE" and self._ask(db, "SELECT pg_is_in_recovery()") == [(True,)]:
+            level = "REPEATABLE READ"
         with self._operation(db, level):
             yield
 
     @contextmanager
     def _operation(self, db: Db, level: str = "READ COMMITTED") -> Iterator[None]:
         """Make the transaction of a client's operation."""
-        if db not in self._may_write and not self._has_abandoned_commits(db):
-            self._may_write.add(db)
-        may_write = db in self._may_write
+        may_write = self._books.may_write(db)
         try:
             with self._limited(db, level if may_write else f"{level}, READ ONLY", self.timeout):
+                self._check_canary(db)
                 yield
         except psycopg.errors.LockNotAvailable as error:
             raise Aborted("LockNotAvailable") from error
         except Failed as error:
             raise error if may_write else Failed(WRITES_HELD_BACK) from None
 
-    def _has_abandoned_commits(self, db: Db) -> bool:
-        try:
-            with _hanging_up(db, self.timeout):
-                return bool(db.execute(ABANDONED, (self.guest_prefix, self.timeout / 2)).fetchall()[0][0])
-        except (psycopg.ProgrammingError, psycopg.NotSupportedError):
-            return False  # another engine, or an account that may not see its own sessions
+    def _check_canary(self, db: Db) -> None:
+        """Raise `Failed` if our tables were emptied. What is read from them would pass for lost writes."""
+        if self._is_unlogged and not self._execute(db, STATEMENTS["r"], {"name": CANARY_KEY}).rowcount:
+            raise Failed(EMPTIED)
 
     @contextmanager
     def _housekeeping(self, db: Db, seconds: float) -> Iterator[None]:
@@ -162,7 +202,7 @@ class RunningPostgreSQL(PostgreSQL):
     def _limited(self, db: Db, mode: str, seconds: float) -> Iterator[None]:
         """Make a transaction that the server ends by itself if it takes too long, or if we vanish."""
         milliseconds = round(1000 * seconds)
-        with _hanging_up(db, seconds):
+        with self._within(db, seconds):
             try:
                 db.execute(
                     f"BEGIN ISOLATION LEVEL {mode}; SET LOCAL lock_timeout = {LOCK_MILLISECONDS}; "
@@ -170,35 +210,25 @@ class RunningPostgreSQL(PostgreSQL):
                     f"SET LOCAL idle_in_transaction_session_timeout = {milliseconds}"
                 )
                 yield
-                outcome = db.execute(self._commit).statusmessage
+                outcome = db.execute("COMMIT").statusmessage
             except BaseException as error:
-                with suppress(psycopg.Error):  # the connection may be lost
-                    db.rollback()
+                if not isinstance(error, TimeoutError):
+                    with suppress(psycopg.Error):  # the connection may be lost
+                        db.rollback()
                 if isinstance(error, psycopg.errors.ReadOnlySqlTransaction):
                     raise Failed("the server is read-only") from error
                 raise
         if outcome != "COMMIT":  # after an error that a subclass has swallowed
             raise Aborted("the transaction was rolled back")
 
-
-@contextmanager
-def _hanging_up(db: Db, seconds: float) -> Iterator[None]:
-    """Break a connection if a block takes too long. libpq has no timeout for an answer."""
-
-    def hang_up() -> None:
-        with suppress(OSError):
-            link.shutdown(socket.SHUT_RDWR)
-
-    with socket.socket(fileno=os.dup(db.fileno())) as link:
-        timer = Timer(seconds, hang_up)
-        timer.daemon = True
-        timer.start()
+    @contextmanager
+    def _within(self, db: Db, seconds: float) -> Iterator[None]:
+        """Abandon a connection if a block takes too long."""
+        db.deadline = time.monotonic() + seconds
         try:
             yield
-        except psycopg.OperationalError as error:
-            if timer.is_alive():
-                raise
-            raise TimeoutError(f"no answer within {seconds:g} s") from error
+        except TimeoutError:
+            self._books.abandon(db)
+            raise TimeoutError(f"no answer within {seconds:g} s") from None
         finally:
-            timer.cancel()
-            timer.join()
+            db.deadline = math.inf

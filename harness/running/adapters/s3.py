@@ -1,25 +1,45 @@
 """A store that speaks S3 with `--at`: https://KEY_ID:SECRET@HOST/BUCKET?region=REGION&cacert=FILE."""
 
+import os
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from botocore.exceptions import ClientError
 
-from splitbrain.running.hazards import BUCKET_REPLICATION, CHANGE_FEED, OBJECT_LOCK, UNDELETABLE, Inspection
+from splitbrain.running.endpoints import Endpoint
+from splitbrain.running.hazards import (
+    BUCKET_REPLICATION,
+    CHANGE_FEED,
+    EMPTY,
+    OBJECT_LOCK,
+    UNDELETABLE,
+    Absent,
+    Answer,
+    Inspection,
+    Present,
+    Unknown,
+    present_if,
+)
 from splitbrain.servers import ServerNode
 from splitbrain.servers.adapter import HEARTBEAT_KEY
 from splitbrain.servers.s3 import S3Servers
 
 LARGEST_BYTES = 100_000
 OF_OBJECTS = {"cold_keys": 20, "largest": LARGEST_BYTES}
-FORBIDDEN, ABSENT = 403, (400, 404, 405, 501)
-"""HTTP statuses. Stores differ in how they say that they lack a feature."""
+FORBIDDEN, BAD_REQUEST, NOT_FOUND, NOT_IMPLEMENTED = 403, 400, 404, (405, 501)
+NOT_CONFIGURED = re.compile(
+    r"NotFound|NoSuch(?!Bucket\b)|NotImplemented|Not ?Supported|is missing", re.IGNORECASE
+)
+"""Stores differ in how they say that they, or a bucket, lack a feature."""
+TOKENS = ("session_token", "aws_session_token")
+"""The two names of the option with the third part of temporary credentials."""
 NOTIFICATIONS = ("TopicConfigurations", "QueueConfigurations", "LambdaFunctionConfigurations")
 
 
 class RunningS3(S3Servers):
-    """It uses a bucket that exists, and small objects. Credentials come from the URL alone."""
+    """It uses a bucket that exists, and small objects. It asks no profile or metadata service for a key."""
 
     schemes = ("http", "https")
     defaults = {
@@ -35,59 +55,82 @@ class RunningS3(S3Servers):
         endpoint = node.endpoint
         if not (endpoint.user and endpoint.database):
             raise ValueError("the URL needs a key's ID and a bucket, as in https://KEY_ID@HOST/BUCKET")
+        endpoint.refuse_options_but(("region", "cacert", *TOKENS))
         self.bucket = endpoint.database.strip("/")
         host = f"[{node.address}]" if ":" in node.address else node.address
         db = self._session.create_client(
             "s3", endpoint.options.get("region", "us-east-1"), config=self._config(timeout),
             endpoint_url=f"{endpoint.scheme}://{host}:{node.port}", verify=endpoint.options.get("cacert"),
             aws_access_key_id=endpoint.user, aws_secret_access_key=endpoint.password,
+            aws_session_token=_session_token(endpoint),
         )  # fmt: skip
         db.list_objects_v2(Bucket=self.bucket, Prefix=self.guest_prefix, MaxKeys=1)
         return db
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> None:
-        with inspection.looking_for(OBJECT_LOCK, "whether the bucket locks new objects"):
-            lock = self._configuration(db.get_object_lock_configuration).get("ObjectLockConfiguration", {})
-            if retention := lock.get("Rule", {}).get("DefaultRetention"):
-                unit = "Years" if retention.get("Years") else "Days"
-                time = f"{retention[unit]} {unit.lower()[: -1 if retention[unit] == 1 else None]}"
-                inspection.found(OBJECT_LOCK, f"the bucket would lock each of our objects for {time}")
-        with inspection.looking_for(BUCKET_REPLICATION, "whether the bucket is replicated"):
-            rules = self._configuration(db.get_bucket_replication).get("ReplicationConfiguration", {})
-            if any(rule["Status"] == "Enabled" and self._covers(rule) for rule in rules.get("Rules", ())):
-                harm = "a replication rule would copy our objects to where we can't remove them"
-                inspection.found(BUCKET_REPLICATION, harm)
-        with inspection.looking_for(CHANGE_FEED, "whether the bucket sends notifications"):
-            targets = self._configuration(db.get_bucket_notification_configuration)
-            rules = [rule for kind in NOTIFICATIONS for rule in targets.get(kind, ())]
-            if "EventBridgeConfiguration" in targets or any(map(self._covers, rules)):
-                inspection.found(CHANGE_FEED, "the bucket would send a notification for each of our objects")
+        inspection.rule_out(
+            OBJECT_LOCK, "whether the bucket locks new objects", lambda: self._object_lock(db)
+        )
+        inspection.look_for(
+            BUCKET_REPLICATION, "whether the bucket is replicated", lambda: self._replication(db)
+        )
+        inspection.look_for(
+            CHANGE_FEED, "whether the bucket sends notifications", lambda: self._notification(db)
+        )
         if not inspection.is_refused:  # even a deletion of nothing may be notified
-            self._check_right_to_delete(db, inspection)
+            inspection.look_for(
+                UNDELETABLE, "whether we may delete our objects", lambda: self._undeletable(db)
+            )
 
-    def _check_right_to_delete(self, db: Any, inspection: Inspection) -> None:
+    def _object_lock(self, db: Any) -> Answer:
+        found = self._configuration(db.get_object_lock_configuration)
+        if found is None:
+            return Absent()
+        lock = found["ObjectLockConfiguration"]
+        if retention := lock.get("Rule", {}).get("DefaultRetention"):
+            unit = "Years" if retention.get("Years") else "Days"
+            time = f"{retention[unit]} {unit.lower()[: -1 if retention[unit] == 1 else None]}"
+            return Present(f"the bucket would lock each of our objects for {time}")
+        return Absent() if "ObjectLockEnabled" in lock else Unknown(EMPTY)
+
+    def _replication(self, db: Any) -> Answer:
+        found = self._configuration(db.get_bucket_replication)
+        rules = () if found is None else found["ReplicationConfiguration"]["Rules"]
+        harm = "a replication rule would copy our objects to where we can't remove them"
+        return present_if(any(rule["Status"] == "Enabled" and self._covers(rule) for rule in rules), harm)
+
+    def _notification(self, db: Any) -> Answer:
+        """An empty document is how S3 says that there is none."""
+        targets = self._configuration(db.get_bucket_notification_configuration) or {}
+        rules = [rule for kind in NOTIFICATIONS for rule in targets.get(kind, ())]
+        harm = "the bucket would send a notification for each of our objects"
+        return present_if("EventBridgeConfiguration" in targets or any(map(self._covers, rules)), harm)
+
+    def _undeletable(self, db: Any) -> Answer:
         """Delete a key that doesn't exist, in a way that leaves no delete marker."""
-        has_versions, nothing = None, {"Bucket": self.bucket, "Key": f"{self.guest_prefix}nothing"}
-        with inspection.looking_for(UNDELETABLE, "whether the bucket keeps versions"):
-            has_versions = "Status" in self._configuration(db.get_bucket_versioning)
+        has_versions = "Status" in (self._configuration(db.get_bucket_versioning) or {})
+        nothing = {"Bucket": self.bucket, "Key": f"{self.guest_prefix}nothing"}
         try:
             if has_versions:
                 db.list_object_versions(Bucket=self.bucket, Prefix=self.guest_prefix, MaxKeys=1)
                 db.delete_object(**nothing, VersionId="null")
-            elif has_versions is not None:
+            else:
                 db.delete_object(**nothing)
         except ClientError as error:
             if _status(error) == FORBIDDEN:
                 what = "list and delete versions" if has_versions else "delete objects"
-                inspection.found(UNDELETABLE, f"this key may not {what}, so all that we write would stay")
+                return Present(f"this key may not {what}, so all that we write would stay")
+            if _status(error) != NOT_FOUND:
+                raise
+        return Absent()
 
     def _configuration(self, get: Callable[..., Any]) -> Any:
-        """Return a part of the bucket's configuration, which is empty if the bucket or the store lacks it."""
+        """Return a part of the bucket's configuration, or None if the store says that there is none."""
         try:
             return get(Bucket=self.bucket)
         except ClientError as error:
-            if _status(error) in ABSENT:
-                return {}
+            if _is_not_configured(error):
+                return None
             raise
 
     def _covers(self, rule: Mapping[str, Any]) -> bool:
@@ -139,7 +182,12 @@ class RunningS3(S3Servers):
         try:
             return list(self._listed(db, call, prefix, *parts))
         except ClientError as error:
-            if _status(error) in (FORBIDDEN, *ABSENT):  # not every store or key can list these
+            if _status(error) in (
+                FORBIDDEN,
+                BAD_REQUEST,
+                NOT_FOUND,
+                *NOT_IMPLEMENTED,
+            ):  # not every store or key can list these
                 return []
             raise
 
@@ -149,6 +197,22 @@ class RunningS3(S3Servers):
             yield from (
                 entry for part in parts for entry in page.get(part, ()) if entry["Key"].startswith(prefix)
             )
+
+
+def _session_token(endpoint: Endpoint) -> str | None:
+    """Return the URL's token, or else that of the environment, unless that belongs to another key."""
+    given = next((endpoint.options[name] for name in TOKENS if name in endpoint.options), None)
+    if given is None and os.environ.get("AWS_ACCESS_KEY_ID", endpoint.user) == endpoint.user:
+        given = os.environ.get("AWS_SESSION_TOKEN")
+    return given or None
+
+
+def _is_not_configured(error: ClientError) -> bool:
+    said = " ".join(str(error.response.get("Error", {}).get(part)) for part in ("Code", "Message"))
+    status = _status(error)
+    return status in NOT_IMPLEMENTED or (
+        status in (BAD_REQUEST, NOT_FOUND) and bool(NOT_CONFIGURED.search(said))
+    )
 
 
 def _status(error: ClientError) -> int:

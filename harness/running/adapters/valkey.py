@@ -1,7 +1,7 @@
 """Valkey or Redis with `--at`. The query of the URL has redis-py's parameters, such as `ssl_ca_certs`."""
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -10,42 +10,87 @@ from redis.backoff import NoBackoff
 from redis.exceptions import BusyLoadingError, ClusterDownError, MasterDownError, MovedError, ReadOnlyError
 from redis.retry import Retry
 
-from splitbrain.running.hazards import CHANGE_FEED, CONNECTIONS, MEMORY_LIMIT, REPLICA, Inspection
+from splitbrain.running.hazards import (
+    CHANGE_FEED,
+    CONNECTIONS,
+    EMPTY,
+    MAYBE_REPLICA,
+    MEMORY_LIMIT,
+    REPLICA,
+    Absent,
+    Answer,
+    Inspection,
+    Present,
+    Unknown,
+    accepts,
+    present_if,
+)
 from splitbrain.servers import Failed, ServerNode
 from splitbrain.servers.adapters.valkey import Valkey
+from splitbrain.support.server_records import NOT_SENT
 from splitbrain.systems.topology import Up
 
 REFUSALS = (BusyLoadingError, ClusterDownError, MasterDownError, MovedError, ReadOnlyError)
-READS = ("GET", "LRANGE", "PING", "INFO", "CONFIG GET", "PUBSUB CHANNELS", "PUBSUB NUMPAT")
+READS = ("GET", "LRANGE", "EXISTS", "PING", "INFO", "CONFIG GET", "PUBSUB CHANNELS", "PUBSUB NUMPAT")
 SCAN_COUNT = 1000
+REPLICATES = Present("it is a replica, and would diverge from its primary")
+FLAGS = {"true": True, "1": True, "false": False, "0": False}
 
 
 class Db:
     """One connection. It follows no redirection, which could lead to a server that the user did not name."""
 
-    def __init__(self, client: Any) -> None:
-        self.client = client
-        self.was_a_replica = False
+    def __init__(self, client: Any, accepted: Collection[str]) -> None:
+        self.client, self._accepted = client, accepted
 
     def call(self, *command: Any) -> Any:
-        try:
-            # With replica-read-only off, a replica would take the write, and keep it to itself.
-            if self.was_a_replica and command[0] not in READS and self.is_a_replica():
-                raise Failed(ReadOnlyError.__name__)
+        with _refusals():
+            if command[0] not in READS:
+                self._check_role()
             return self.client.execute_command(*command)
-        except REFUSALS as error:
-            raise Failed(type(error).__name__) from error
 
-    def is_a_replica(self) -> bool:
-        """Ask the server. Any account may send HELLO, but old servers and proxies lack it."""
-        with suppress(redis.ResponseError):
-            return "replica" in self.client.execute_command("HELLO", 2)
-        with suppress(redis.ResponseError):
-            return bool(self.client.info("replication").get("role") == "slave")
-        return False
+    def on_each(self, command: str, keys: Sequence[str]) -> list[Any]:
+        """Send a command for each key at once. A proxy of a cluster would refuse one for all the keys."""
+        with _refusals():
+            if command not in READS:
+                self._check_role()
+            pipeline = self.client.pipeline(transaction=False)
+            for key in keys:
+                pipeline.execute_command(command, key)
+            return list(pipeline.execute())
+
+    def role(self) -> Answer:
+        """Return whether it is a replica. Any account may send HELLO, but old servers and proxies lack it."""
+        try:
+            words = self.client.execute_command("HELLO", 2) or ()
+            said, reason = dict(zip(words[::2], words[1::2], strict=False)).get("role"), EMPTY
+        except redis.ResponseError as error:
+            said, reason = None, str(error)
+        if said is None:
+            with suppress(redis.ResponseError):
+                said = self.client.info("replication").get("role")
+        if said in ("master", "primary"):
+            return Absent()
+        return REPLICATES if said in ("replica", "slave") else Unknown(reason)
+
+    def _check_role(self) -> None:
+        """With replica-read-only off, a replica would take a write, and keep it to itself."""
+        role = Absent() if REPLICA in self._accepted else self.role()
+        if isinstance(role, Present):
+            raise Failed(ReadOnlyError.__name__)
+        if isinstance(role, Unknown) and not accepts(self._accepted, MAYBE_REPLICA):
+            raise Failed(f"{NOT_SENT}we can't tell whether the server is a replica")
 
     def close(self) -> None:
         self.client.close()
+
+
+@contextmanager
+def _refusals() -> Iterator[None]:
+    try:
+        yield
+    except REFUSALS as error:
+        raise Failed(type(error).__name__) from error
 
 
 class RunningValkey(Valkey):
@@ -62,10 +107,12 @@ class RunningValkey(Valkey):
         assert node.endpoint is not None
         endpoint = node.endpoint
         options = dict(endpoint.options)
-        is_secure = options.pop("ssl", "").lower() in ("true", "1") or endpoint.scheme in (
-            "rediss",
-            "valkeys",
-        )
+        wants_tls = options.pop("ssl", "false").lower()
+        if blank := [name for name, value in options.items() if not value]:  # redis-py would drop them
+            raise ValueError(f"the option {blank[0]} has no value")
+        if wants_tls not in FLAGS:
+            raise ValueError(f"the option ssl can't be {wants_tls!r}")
+        is_secure = FLAGS[wants_tls] or endpoint.scheme in ("rediss", "valkeys")
         scheme = "unix" if endpoint.socket else "rediss" if is_secure else "redis"
         query = urlencode(options, quote_via=quote)
         given = redis.connection.parse_url(f"{scheme}://{endpoint.address}{quote(endpoint.path)}?{query}")
@@ -78,34 +125,47 @@ class RunningValkey(Valkey):
         fixed |= {"socket_timeout": timeout, "socket_connect_timeout": timeout, "protocol": 2}
         fixed |= {"decode_responses": True, "encoding_errors": "replace"}
         given.pop("timeout", None)  # of a pool that blocks
-        db = Db(redis.Redis.from_pool(redis.ConnectionPool(**{**usual, **given, **fixed})))
+        db = Db(
+            redis.Redis.from_pool(redis.ConnectionPool(**{**usual, **given, **fixed})), self.guest_accepts
+        )
         try:
             db.call("PING")  # so that a node that is down fails an operation, instead of leaving it unknown
-            db.was_a_replica = REPLICA not in self.guest_accepts and db.is_a_replica()
         except TypeError as error:
             raise ValueError(f"redis-py doesn't take the options of the URL: {error}") from None
         return db
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> None:
-        with inspection.looking_for(MEMORY_LIMIT, "whether it is near its maxmemory"):
+        def lack_of_memory() -> Answer:
             memory = db.call("INFO", "memory")
-            if limit := memory.get("maxmemory"):
-                is_evicting = memory.get("maxmemory_policy") != "noeviction"
-                harm = "evict the owner's keys" if is_evicting else "refuse the owner's writes"
-                used = memory["used_memory"] - memory.get("mem_not_counted_for_evict", 0)
-                inspection.check_room(
-                    MEMORY_LIMIT, limit - used, "maxmemory", f"the server would then {harm}"
-                )
-        with inspection.looking_for(CONNECTIONS, "how many connections are free"):
+            if not memory["maxmemory"]:
+                return Absent()
+            is_evicting = memory.get("maxmemory_policy") != "noeviction"
+            harm = "evict the owner's keys" if is_evicting else "refuse the owner's writes"
+            free = memory["maxmemory"] - memory["used_memory"] + memory.get("mem_not_counted_for_evict", 0)
+            return inspection.lack_of_room(free, "maxmemory", f"the server would then {harm}")
+
+        def lack_of_connections() -> Answer:
             clients = db.call("INFO", "clients")
             most = clients.get("maxclients") or int(db.call("CONFIG GET", "maxclients")["maxclients"])
-            inspection.check_connections(most - clients["connected_clients"] + 1, "maxclients")
-        with inspection.looking_for(CHANGE_FEED, "whether anyone is notified of new keys"):
-            has_listeners = db.call("PUBSUB NUMPAT") or db.call("PUBSUB CHANNELS", "__keyevent@*")
-            if has_listeners:
-                events = set(db.call("CONFIG GET", "notify-keyspace-events")["notify-keyspace-events"])
-                if events & set("KE") and events & set("Ag$lnm"):
-                    inspection.found(CHANGE_FEED, "notify-keyspace-events would tell subscribers of our keys")
+            return inspection.lack_of_connections(most - clients["connected_clients"] + 1, "maxclients")
+
+        def notifications() -> Answer:
+            if not (int(db.call("PUBSUB NUMPAT")) or len(db.call("PUBSUB CHANNELS", "__keyevent@*"))):
+                return Absent()
+            events = set(db.call("CONFIG GET", "notify-keyspace-events")["notify-keyspace-events"])
+            harm = "notify-keyspace-events would tell subscribers of our keys"
+            return present_if(events & set("KE") and events & set("Ag$lnm"), harm)
+
+        # A known replica is no reason to refuse, since it is only read.
+        inspection.rule_out(
+            REPLICA,
+            "whether it is a replica",
+            lambda: Absent() if (role := db.role()) == REPLICATES else role,
+        )
+        # An account without the category @dangerous may not send INFO or CONFIG.
+        inspection.look_for(MEMORY_LIMIT, "whether it is near its maxmemory", lack_of_memory)
+        inspection.look_for(CONNECTIONS, "how many connections are free", lack_of_connections)
+        inspection.look_for(CHANGE_FEED, "whether anyone is notified of new keys", notifications)
 
     def form(self, dbs: Sequence[Any]) -> None:
         self.put(dbs[0], f"{self.guest_prefix}ready", 0)
@@ -116,8 +176,17 @@ class RunningValkey(Valkey):
         self.get(db, f"{self.guest_prefix}ready")
 
     def guest_names(self, db: Any) -> list[str]:
-        return list(db.client.scan_iter(f"{self.guest_prefix or 'splitbrain_'}*", SCAN_COUNT))
+        known = self.known_keys or ()
+        found = [key for key, exists in zip(known, db.on_each("EXISTS", known), strict=True) if exists]
+        return found or self._unknown_keys(db)
 
     def remove_guest(self, db: Any) -> None:
-        for key in db.client.scan_iter(f"{self.guest_prefix}*", SCAN_COUNT):
-            db.call("DEL", key)
+        db.on_each("DEL", self.known_keys or ())
+        db.on_each("DEL", self._unknown_keys(db))
+
+    def _unknown_keys(self, db: Any) -> list[str]:
+        """Search for keys of ours, if there can be any that we don't know. That reads all the owner's."""
+        is_built_in = type(self).__module__ == Valkey.__module__  # a subclass may make up keys of its own
+        if self.known_keys is not None and is_built_in:
+            return []
+        return list(db.client.scan_iter(f"{self.guest_prefix or 'splitbrain_'}*", SCAN_COUNT))

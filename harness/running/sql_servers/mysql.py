@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import inspect as introspection
 import re
+import secrets
 from contextlib import suppress
 from dataclasses import replace
+from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from ...errors import meant
-from ..hazards import CONNECTIONS, QUOTA, REPLICA
+from ..hazards import CONNECTIONS, EMPTY, QUOTA, REPLICA, Absent, Present, Unknown
+from . import mysql_replicas
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from ..endpoints import Endpoint
-    from ..hazards import Ask, Inspection
+    from ..hazards import Answer, Ask, Inspection
 
 SECONDS = ("connect_timeout", "read_timeout", "write_timeout")
 INTEGERS = ("port", "client_flag", "max_allowed_packet")
@@ -31,8 +34,15 @@ SSL_MODES: Mapping[str, Mapping[str, Any]] = {
     "verify_identity": {"ssl_verify_cert": True, "ssl_verify_identity": True},
 }
 """PyMySQL's parameters for each `ssl-mode` of MySQL's own URLs."""
-SOURCES = ("SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS", "SHOW SLAVE STATUS")
-"""MariaDB's statement, MySQL's, and that of older MySQL. Each needs a right to monitor replication."""
+OF_ACCOUNT = (
+    "SELECT count(*) FROM information_schema.processlist WHERE user = SUBSTRING_INDEX(USER(), '@', 1)"
+)
+_CANCELLING = Lock()
+"""So that to cancel takes only one more connection."""
+DUMPS = (
+    "A dump of this database may fail if it is under way when we create or drop our tables. One that locks "
+    "all tables waits for our transactions. Avoid the time of your backups."
+)
 
 
 def connect(pymysql: Any, endpoint: Endpoint, *, usual: Mapping[str, Any], fixed: Mapping[str, Any]) -> Any:
@@ -84,52 +94,65 @@ def _flag(text: str) -> bool:
     return {**words, "false": False, "0": False, "no": False, "off": False, "none": False}[text.lower()]
 
 
-def is_read_only(ask: Ask) -> bool:
-    """Return whether `read_only` is on. The server takes an administrator's writes all the same."""
-    return str(ask("SELECT @@GLOBAL.read_only")[0][0]) not in ("0", "OFF")
+def make_cancellable(db: Any, reconnect: Callable[[], Any]) -> Callable[[], None]:
+    """Return a function that ends the statement under way on a connection, through a second one.
 
+    That may reach another server, where the connection's ID belongs to the owner's application. So the
+    connection takes a lock with a random name, and only the holder of that lock is interrupted.
+    """
+    lock = f"splitbrain_{secrets.token_hex(16)}"
+    with suppress(Exception), db.cursor() as cursor:  # some clusters have no such locks
+        cursor.execute("SELECT GET_LOCK(%s, 0)", (lock,))
 
-def is_replicating(ask: Ask) -> bool:
-    """Return whether a replication thread runs. Any account may see that, except in MySQL 8 and later."""
-    return any(value not in ("0", "OFF") for _, value in ask("SHOW GLOBAL STATUS LIKE 'Slave%running'"))
+    def cancel() -> None:
+        with _CANCELLING, reconnect() as other, other.cursor() as cursor:
+            cursor.execute("SELECT IS_USED_LOCK(%s)", (lock,))
+            if holder := cursor.fetchone()[0]:
+                cursor.execute(f"KILL QUERY {int(holder)}")
 
-
-def has_source(ask: Ask) -> bool | None:
-    """Return whether replication is set up, even if it is stopped. None if this account may not look."""
-    for statement in SOURCES:
-        with suppress(Exception):
-            return bool(ask(statement))
-    return None
+    return cancel
 
 
 def inspect_role(ask: Ask, inspection: Inspection) -> None:
-    """Note a hazard if the one server that we have to write to is a replica."""
-    with inspection.looking_for(REPLICA, "whether it is a replica"):
-        if is_read_only(ask):
-            inspection.found(REPLICA, "it has read_only=ON, as a replica whose replication a write can stop")
-        elif is_replicating(ask) or has_source(ask):
-            inspection.found(REPLICA, "it replicates another server, and a write can stop that")
+    """Rule out that the one server that we have to write to is a replica."""
+    inspection.rule_out(REPLICA, mysql_replicas.WHAT, lambda: mysql_replicas.Replicas().answer(ask))
 
 
 def inspect(ask: Ask, inspection: Inspection) -> None:
     """Look for hazards, other than that the server is a replica."""
-    with inspection.looking_for(REPLICA, "whether it is a replica whose replication is stopped"):
-        is_numbered = ask("SELECT @@GLOBAL.server_id")[0][0] > 1  # a server on its own seldom is
-        if is_numbered and has_source(ask) is None and not (is_read_only(ask) or is_replicating(ask)):
-            raise PermissionError("this account may not monitor replication")
-    with inspection.looking_for(CONNECTIONS, "how many connections are free"):
-        [(of_all, of_account)] = ask("SELECT @@GLOBAL.max_connections, @@SESSION.max_user_connections")
-        [(_, connected)] = ask("SHOW GLOBAL STATUS LIKE 'Threads_connected'")
-        inspection.check_connections(of_all - int(connected) + 1, "max_connections")
-        [(others,)] = ask(
-            "SELECT count(*) - 1 FROM information_schema.processlist "
-            "WHERE user = SUBSTRING_INDEX(USER(), '@', 1)"
-        )
-        if of_account > 0 and others:
-            inspection.check_connections(of_account - others, "max_user_connections")
-    with inspection.looking_for(QUOTA, "whether the account has an hourly quota"):
-        grants = " ".join(text for (text,) in ask("SHOW GRANTS"))
-        with suppress(Exception):  # MySQL 8 shows limits only here
-            grants += ask("SHOW CREATE USER CURRENT_USER()")[0][0]
-        if quota := re.search(r"MAX_(QUERIES|UPDATES|CONNECTIONS)_PER_HOUR [1-9]\d*", grants):
-            inspection.found(QUOTA, f"we would use up the account's {quota[0]}, for all who share it")
+    inspect_limits(ask, inspection)
+    inspection.warnings.append(DUMPS)
+
+
+def inspect_limits(ask: Ask, inspection: Inspection) -> None:
+    """Look for the hazards of connections that only read. Any account may ask these questions."""
+
+    def of_server() -> Answer:
+        most = ask("SELECT @@GLOBAL.max_connections")[0][0]
+        connected = int(ask("SHOW GLOBAL STATUS LIKE 'Threads_connected'")[0][1])
+        if not connected:  # not even we are counted
+            return Unknown(EMPTY)
+        return inspection.lack_of_connections(most - connected + 1, "max_connections")
+
+    def of_account() -> Answer:
+        most = int(ask("SELECT @@SESSION.max_user_connections")[0][0])
+        if most <= 0:
+            return Absent()
+        connected = int(ask(OF_ACCOUNT)[0][0])
+        if connected <= 1:  # the limit counts only if others use the account
+            return Absent() if connected else Unknown(EMPTY)
+        return inspection.lack_of_connections(most - connected + 1, "max_user_connections")
+
+    def hourly_quota() -> Answer:
+        account = ask("SHOW CREATE USER CURRENT_USER()")[0][0]
+        if quota := re.search(r"MAX_(QUERIES|UPDATES|CONNECTIONS)_PER_HOUR [1-9]\d*", account):
+            return Present(f"we would use up the account's {quota[0]}, for all who share it")
+        return Absent() if account else Unknown(EMPTY)
+
+    def has_no_accounts() -> Answer:
+        """A server that was started without its tables of accounts refuses the question above."""
+        return Absent() if ask("SELECT @@GLOBAL.skip_grant_tables")[0][0] == 1 else Unknown(EMPTY)
+
+    inspection.rule_out(CONNECTIONS, "how many connections are free", of_server)
+    inspection.rule_out(CONNECTIONS, "how many connections the account has left", of_account)
+    inspection.rule_out(QUOTA, "whether the account has an hourly quota", hourly_quota, has_no_accounts)

@@ -3,47 +3,87 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import quote, urlencode
 
-from ..hazards import CHANGE_FEED, CONNECTIONS, EVENT_TRIGGER, PUBLICATION
+from ..hazards import (
+    CHANGE_FEED,
+    CONNECTIONS,
+    EMPTY,
+    EVENT_TRIGGER,
+    PUBLICATION,
+    Absent,
+    Present,
+    Unknown,
+    answer_to,
+)
+from . import postgresql_dumps
 
 if TYPE_CHECKING:
     from ..endpoints import Endpoint
-    from ..hazards import Ask, Inspection
+    from ..hazards import Answer, Ask, Inspection
 
-OF_ALL_TABLES = "SELECT pubname FROM pg_publication WHERE puballtables"
-OF_OUR_SCHEMA = """
-    SELECT pubname FROM pg_publication p
-    JOIN pg_publication_namespace ON pnpubid = p.oid JOIN pg_namespace n ON n.oid = pnnspid
-    WHERE nspname = current_schema()"""
-DECODING_SLOTS = """
-    SELECT slot_name FROM pg_replication_slots
-    WHERE database = current_database() AND plugin NOT IN ('pgoutput', 'pglogical_output')"""
+
+class _Search(NamedTuple):
+    """The names in a catalogue that mean a hazard, and the `harm` that the first would do."""
+
+    hazard: str
+    what: str
+    catalogue: str
+    names: str
+    harm: str
+
+
+OF_ALL_TABLES = _Search(
+    PUBLICATION,
+    "whether a publication would include our tables",
+    "pg_publication",
+    "SELECT pubname FROM pg_publication WHERE puballtables",
+    "the publication {} would include our tables, which stops each of its subscribers",
+)
+OF_OUR_SCHEMA = OF_ALL_TABLES._replace(
+    catalogue="pg_publication_namespace",
+    names="""SELECT pubname FROM pg_publication p
+        JOIN pg_publication_namespace ON pnpubid = p.oid JOIN pg_namespace n ON n.oid = pnnspid
+        WHERE nspname = current_schema()""",
+)
+DECODING_SLOTS = _Search(
+    CHANGE_FEED,
+    "whether a replication slot would decode our writes",
+    "pg_replication_slots",
+    """SELECT slot_name FROM pg_replication_slots
+        WHERE database = current_database() AND plugin NOT IN ('pgoutput', 'pglogical_output')""",
+    "the replication slot {} would pass our writes on to its consumer",
+)
 """Those two plugins send only the tables that were published. Others, such as wal2json, send all."""
-EVENT_TRIGGERS = """
-    SELECT evtname FROM pg_event_trigger
-    WHERE evtenabled IN ('O', 'A') AND evtevent IN ('ddl_command_start', 'ddl_command_end', 'sql_drop')
-    AND (evttags IS NULL OR evttags && ARRAY['CREATE TABLE', 'CREATE INDEX', 'DROP TABLE'])"""
-FREE_CONNECTIONS = """
-    WITH others AS (
-        SELECT * FROM pg_stat_activity
-        WHERE datname IS NOT NULL AND usename IS NOT NULL AND pid <> pg_backend_pid()
-    )
-    SELECT 'max_connections', current_setting('max_connections')::int - (SELECT count(*) FROM others)
-        - current_setting('superuser_reserved_connections')::int
-        - coalesce(current_setting('reserved_connections', true)::int, 0)
-    UNION ALL SELECT 'the connection limit of the database', datconnlimit - count(pid)
-        FROM pg_database LEFT JOIN others USING (datname)
-        WHERE datname = current_database() AND datconnlimit >= 0 GROUP BY datconnlimit
-    UNION ALL SELECT 'the connection limit of the role', rolconnlimit - count(*)
-        FROM pg_roles JOIN others ON usename = rolname
-        WHERE rolname = session_user AND rolconnlimit >= 0 GROUP BY rolconnlimit"""
-"""A role's limit counts only if others use that role."""
+EVENT_TRIGGERS = _Search(
+    EVENT_TRIGGER,
+    "whether an event trigger would run for our tables",
+    "pg_event_trigger",
+    """SELECT evtname FROM pg_event_trigger
+        WHERE evtenabled IN ('O', 'A') AND evtevent IN ('ddl_command_start', 'ddl_command_end', 'sql_drop')
+        AND (evttags IS NULL OR evttags && ARRAY['CREATE TABLE', 'CREATE INDEX', 'DROP TABLE', 'GRANT'])""",
+    "the event trigger {} would run for our tables, and may publish or copy them",
+)
+
+OF_SERVER = """
+    SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+        - coalesce(current_setting('reserved_connections', true)::int, 0)"""
+OF_DATABASE = "SELECT datconnlimit FROM pg_database WHERE datname = current_database()"
+OF_ROLE = "SELECT rolconnlimit FROM pg_roles WHERE rolname = session_user"
+SESSIONS = "SELECT count(*) FROM pg_stat_activity WHERE datname IS NOT NULL AND usename IS NOT NULL"
+BACKENDS = "SELECT sum(numbackends) FROM pg_stat_database WHERE datname IS NOT NULL"
+"""A second way to count connections, for an account from which `pg_stat_activity` is hidden."""
 
 
-def connect(psycopg: Any, endpoint: Endpoint, timeout: float, usual_port: int | None = None) -> Any:
-    """Connect in autocommit mode. libpq reads the URL, so its options and lists of hosts all work."""
+def connect(
+    psycopg: Any, endpoint: Endpoint, timeout: float, usual_port: int | None = None, kind: Any = None
+) -> Any:
+    """Connect in autocommit mode. libpq reads the URL, so its options and lists of hosts all work.
+
+    `kind` is a subclass of psycopg's `Connection`.
+    """
     query = urlencode(endpoint.options, quote_via=quote)
     given = psycopg.conninfo.conninfo_to_dict(
         f"postgresql://{endpoint.address}/{quote(endpoint.database, '')}?{query}"
@@ -57,42 +97,69 @@ def connect(psycopg: Any, endpoint: Endpoint, timeout: float, usual_port: int | 
     }
     options = {name: value for name, value in usual.items() if value} | given
     # A pooler may give each transaction another session, which lacks our prepared statements.
-    return psycopg.connect(**options, autocommit=True, prepare_threshold=None)
+    return (kind or psycopg).connect(**options, autocommit=True, prepare_threshold=None)
 
 
 def inspect(ask: Ask, inspection: Inspection) -> bool:
-    """Look for hazards, and return whether our tables have to be unlogged to stay out of the way."""
-    feeds: dict[str, str] = {}
-    with inspection.looking_for(PUBLICATION, "whether a publication would include our tables"):
-        for catalogue, query in (
-            ("pg_publication", OF_ALL_TABLES),
-            ("pg_publication_namespace", OF_OUR_SCHEMA),
-        ):
-            for name in _names(ask, catalogue, query):
-                feeds[PUBLICATION] = (
-                    f"the publication {name} would include our tables, which stops each of its subscribers"
-                )
-    with inspection.looking_for(CHANGE_FEED, "whether a replication slot would decode our writes"):
-        for name in _names(ask, "pg_replication_slots", DECODING_SLOTS):
-            feeds[CHANGE_FEED] = f"the replication slot {name} would pass our writes on to its consumer"
-    with inspection.looking_for(EVENT_TRIGGER, "whether an event trigger would run for our tables"):
-        if names := _names(ask, "pg_event_trigger", EVENT_TRIGGERS):
-            inspection.found(
-                EVENT_TRIGGER,
-                f"the event trigger {names[0]} would run for our tables, and may publish or copy them",
-            )
-    with inspection.looking_for(CONNECTIONS, "how many connections are free"):
-        for limit, free in ask(FREE_CONNECTIONS):
-            inspection.check_connections(int(free), limit)
-    if feeds and not inspection.tests_durability:
-        inspection.remarks.append(f"Our tables are unlogged. Otherwise {' and '.join(feeds.values())}.")
-        return True
-    for hazard, harm in feeds.items():
-        inspection.found(hazard, harm)
-    return False
+    """Look for hazards, and return whether our tables have to be unlogged to stay out of the way.
+
+    By default any account may ask all these questions, so none may stay unanswered.
+    """
+    avoided: dict[str, str] = {}
+    for search in (OF_ALL_TABLES, OF_OUR_SCHEMA, DECODING_SLOTS, EVENT_TRIGGERS):
+
+        def question(search: _Search = search) -> Answer:
+            answer = _search(ask, search)
+            if (
+                isinstance(answer, Present)
+                and search is not EVENT_TRIGGERS
+                and not inspection.tests_durability
+            ):
+                avoided[search.hazard] = answer.harm
+                return Absent()
+            return answer
+
+        inspection.rule_out(search.hazard, search.what, question)
+    inspect_limits(ask, inspection)
+    postgresql_dumps.inspect(ask, inspection)
+    if avoided:
+        inspection.remarks.append(
+            "Our tables are unlogged, so durability is not tested. Otherwise "
+            f"{' and '.join(avoided.values())}."
+        )
+    return bool(avoided)
 
 
-def _names(ask: Ask, catalogue: str, query: str) -> list[str]:
-    """Return the first column of a query, or nothing if this version or engine lacks the catalogue."""
-    exists = ask(f"SELECT to_regclass('pg_catalog.{catalogue}') IS NOT NULL")[0][0]
-    return [name for (name,) in ask(query)] if exists else []
+def _search(ask: Ask, search: _Search) -> Answer:
+    if not int(ask(f"SELECT count(to_regclass('pg_catalog.{search.catalogue}'))")[0][0]):
+        return Absent()  # this version or engine has no such thing
+    count, first = ask(f"SELECT count(*), min(name::text) FROM ({search.names}) AS found (name)")[0]
+    return Present(search.harm.format(first)) if int(count) else Absent()
+
+
+def inspect_limits(ask: Ask, inspection: Inspection) -> None:
+    """Look for the hazards of connections that only read."""
+
+    def lack(limit: str, most: str, counts: list[str], *, if_shared: bool = False) -> Answer:
+        allowed = int(ask(most)[0][0])
+        if allowed < 0:
+            return Absent()
+
+        def by(count: str) -> Answer:
+            connected = int(ask(count)[0][0])
+            if not connected:  # not even we are counted
+                return Unknown(EMPTY)
+            if if_shared and connected == 1:
+                return Absent()
+            return inspection.lack_of_connections(allowed - connected + 1, limit)
+
+        return answer_to(*(partial(by, count) for count in counts))
+
+    here = [f"{count} AND datname = current_database()" for count in (BACKENDS, SESSIONS)]
+    ours = [f"{SESSIONS} AND usename = session_user"]
+    for question in (
+        partial(lack, "max_connections", OF_SERVER, [BACKENDS, SESSIONS]),
+        partial(lack, "the connection limit of the database", OF_DATABASE, here),
+        partial(lack, "the connection limit of the role", OF_ROLE, ours, if_shared=True),
+    ):
+        inspection.rule_out(CONNECTIONS, "how many connections are free", question)

@@ -67,11 +67,10 @@ class MariaDB(Servers):
             cursor.execute("CREATE DATABASE IF NOT EXISTS test")
             self._create_tables(cursor)
 
-    def _create_tables(self, cursor: Any) -> None:
-        cursor.execute(
-            self._on_tables("CREATE TABLE IF NOT EXISTS {cells} (name varchar(64) PRIMARY KEY, value text)")
-        )
-        cursor.execute(self._on_tables("CREATE TABLE IF NOT EXISTS {items} ") + sql_rows.COLUMNS)
+    def _create_tables(self, cursor: Any, options: str = "") -> None:
+        create = "CREATE TABLE IF NOT EXISTS "
+        for table in ("{cells} (name varchar(64) PRIMARY KEY, value text)", "{items} " + sql_rows.COLUMNS):
+            cursor.execute(f"{create}{self._on_tables(table)} {options}")
 
     def _on_tables(self, statement: str) -> str:
         """Put the names of our tables into a statement. With `--at`, they have a prefix."""

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from ...running.endpoints import Endpoint
     from .form import Answer, Call
 
+TLS_OPTIONS = ("cacert", "cert", "key")
+"""The options of an endpoint's URL. Each names a file."""
 MAX_QUOTED_CHARS = 200
 """Characters of an answer that an error quotes."""
 
@@ -52,6 +54,8 @@ class Session:
     def __init__(
         self, variables: Mapping[str, Any], timeout: float, endpoint: Endpoint | None = None
     ) -> None:
+        if endpoint is not None:
+            endpoint.refuse_options_but(TLS_OPTIONS)
         self._variables, self._timeout, self._endpoint = variables, timeout, endpoint
         self._connections: dict[str, HTTPConnection] = {}
 
