@@ -78,13 +78,21 @@ class RwRegisters:
         """
         from .serial_search import search  # noqa: PLC0415  the first guess is often right
 
-        found = search(self, plain(self._guessed), level)
+        guessed, is_strong = plain(self._guessed), levels.is_strong(level)
+        for timing in () if is_strong else ("everything", "writes"):
+            found = search(self, guessed, level, timing)
+            if isinstance(found, list) and not forbidden_cycles(settled := self._in_order(found), level):
+                return settled
+        found = search(self, guessed, level, "everything" if is_strong else "nothing")
         if isinstance(found, list):
-            return replace(self, settled=in_turn(column(found), self.reads.first, self.chains.begins))
+            return self._in_order(found)
         few = self._only(found.nodes)
         while cycles := forbidden_cycles(few, level):
             few = few.instead(cycles, level)
         return None
+
+    def _in_order(self, commits: list[int]) -> RwRegisters:
+        return replace(self, settled=in_turn(column(commits), self.reads.first, self.chains.begins))
 
     def _only(self, members: Collection[int]) -> RwRegisters:
         """Return the dependencies among some transactions. Any cycle of them is one of the whole history."""

@@ -6,12 +6,15 @@ the graph of the certain dependencies, which `disjoint_spans` pulls apart.
 
 Under snapshot isolation a transaction is two nodes: it reads at its snapshot, and writes at its commit. A
 chain must then also have ended before the snapshot of the next one's first writer.
+
+Real time leaves far fewer orders to search, and most stores keep to it even if the level doesn't ask them to.
+So a caller may first search within a `Timing` that is stricter than its level.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from splitbrain.histories.columns import plain
 
@@ -26,11 +29,15 @@ if TYPE_CHECKING:
     from .ordered_graph import Edge
     from .rw_register import RwRegisters
 
+Timing: TypeAlias = Literal["everything", "writes", "nothing"]
+"""What takes place between a transaction's invocation and its return. With "writes", reads may be stale."""
 AT_ONCE = -1
 """The priority of a node that writes nothing. It hinders nobody if it comes as early as it can."""
 
 
-def search(registers: RwRegisters, guessed: Sequence[int], level: str) -> list[int] | Contradiction:
+def search(
+    registers: RwRegisters, guessed: Sequence[int], level: str, timing: Timing
+) -> list[int] | Contradiction:
     """Return the committed transactions in an order of commits that suits the level, as far as one is found.
 
     `guessed` lists them in an order that is nearly right. A contradiction names transactions that seem to
@@ -39,9 +46,9 @@ def search(registers: RwRegisters, guessed: Sequence[int], level: str) -> list[i
     Raises:
         BudgetExceeded: a limit is reached.
     """
-    problem = _Problem(registers, guessed, level)
+    problem = _Problem(registers, guessed, level, timing)
     # Real time leaves so few orders that pruning would cost more than it saves.
-    found = order_nodes(problem.priority, problem.edges, problem.chains, prune=not levels.is_strong(level))
+    found = order_nodes(problem.priority, problem.edges, problem.chains, prune=timing == "nothing")
     if isinstance(found, Contradiction):
         return Contradiction(problem.transactions_of(found.nodes))
     return sorted(guessed, key=found.__getitem__)
@@ -50,7 +57,7 @@ def search(registers: RwRegisters, guessed: Sequence[int], level: str) -> list[i
 class _Problem:
     """The nodes, edges and spans. A transaction's number is the node of its commit."""
 
-    def __init__(self, registers: RwRegisters, guessed: Sequence[int], level: str) -> None:
+    def __init__(self, registers: RwRegisters, guessed: Sequence[int], level: str, timing: Timing) -> None:
         self._registers, self._owner = registers, plain(registers.transactions.owner)
         count, wanted = len(registers.transactions), levels.implied(level)
         self.priority: list[float] = [AT_ONCE] * count
@@ -65,9 +72,13 @@ class _Problem:
             self.priority += [each - 0.5 for each in self.priority]
             self.edges += [(count + each, each) for each in guessed]
         self.edges += [(each.older, each.newer) for each in registers.stated if each.newer != INITIAL]
-        if levels.is_strong(level):
-            self.edges += self._in_real_time(guessed)
-        elif wanted & {"causal", "strong-session-read-uncommitted"}:
+        if timing == "everything":
+            self.edges += self._in_real_time(guessed, self._snapshot)
+        elif timing == "writes":
+            self.edges += self._in_real_time(
+                [each for each in guessed if written[each] < written[each + 1]], 0
+            )
+        if timing != "everything" and wanted & {"causal", "strong-session-read-uncommitted"}:
             earlier, later, _, total = session_edges(sessions(registers.transactions))
             self.edges += [(earlier[each], later[each] + self._snapshot) for each in range(total)]
         self.chains = self._chains(self._link_reads())
@@ -90,8 +101,11 @@ class _Problem:
         self.priority.append(AT_ONCE)
         return len(self.priority) - 1
 
-    def _in_real_time(self, committed: Sequence[int]) -> Iterator[Edge]:
-        """Yield edges through a row of instants, so that they are no more than the transactions."""
+    def _in_real_time(self, committed: Sequence[int], first_node: int) -> Iterator[Edge]:
+        """Yield edges through a row of instants, so that they are no more than the transactions.
+
+        `first_node` is added to a transaction's number to get the node that follows its invocation.
+        """
         invoke, returned = self._registers.transactions.invoke, self._registers.transactions.returned
         events = [(invoke[each], False, each) for each in committed]
         events += [(returned[each], True, each) for each in committed if returned[each] != FOREVER]
@@ -100,7 +114,7 @@ class _Problem:
             if returns and is_past:
                 earlier, instant = instant, self._new_node()
                 yield earlier, instant
-            yield (transaction, instant) if returns else (instant, transaction + self._snapshot)
+            yield (transaction, instant) if returns else (instant, transaction + first_node)
             is_past = not returns
 
     def _link_reads(self) -> dict[tuple[int, int], list[int]]:

@@ -94,6 +94,10 @@ def decide(
             return Decided(refutation, "necessary-conditions")
         outcome = _watched(zones, "zones", calls, kinds, watch)
         assert outcome is not None
+        if accesses and not _is_last(outcome):
+            stale = partial(registers.refute_stale_read, accesses=accesses)
+            if refutation := _watched(stale, "necessary-conditions", calls, kinds, watch):
+                return Decided(refutation, "necessary-conditions")
         if method == "fast" or _is_last(outcome):
             return Decided(outcome, "zones")
         if accesses:

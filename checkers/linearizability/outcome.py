@@ -59,8 +59,9 @@ class Within(NamedTuple):
 class Refutation(NamedTuple):
     """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
 
-    `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "zones", "cas-chain",
-    "cas-cycle", or one of the following. The first three have a `cut`, and `core` is everything up to it.
+    `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "overwritten",
+    "zones", "cas-chain", "cas-cycle", or one of the following. The first three of those have a `cut`, and
+    `core` is everything up to it.
 
     - "configurations": the walk ran out of configurations.
     - "supply": no order exists even if crashed calls may take effect any number of times.

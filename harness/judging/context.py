@@ -26,7 +26,6 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import listed
-from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -101,7 +100,7 @@ def injection_times(faults: Sequence[FaultRecord], history: History) -> dict[str
 
 
 def _seconds(nanoseconds: int | None) -> float | None:
-    return None if nanoseconds is None else round(nanoseconds / SECOND, 6)
+    return None if nanoseconds is None else round(nanoseconds / 1e9, 6)
 
 
 def _operations(

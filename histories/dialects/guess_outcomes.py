@@ -133,7 +133,7 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
         is_code = STATUS.fits(path) and "0" in words
         is_unknown = vocabulary.plain(vocabulary.last_name(path)) in ("status", "outcome") and len(words) > 1
         is_few = len(words) <= MAX_STATUSES
-        has_outcome = not {"ok", "mismatch"}.isdisjoint(meanings.values())
+        has_outcome = "ok" in meanings.values() or ("mismatch" in meanings.values() and not guess.is_native)
         is_mostly_known = 2 * known > words.total() and (has_outcome or STATUS.fits(path))
         return (is_named and bool(clear)) or is_mostly_known or (is_few and (is_code or is_unknown))
 

@@ -3,14 +3,16 @@
 A field is explained if it has a role, or if it can't bear on the verdict:
 
 - it is the same throughout, or its name says who answered, when or how fast (`vocabulary.is_harmless`);
-- it numbers the operations, or repeats a field that has a role;
-- it has one word for all successful operations, and others only where no answer came.
+- it numbers the operations, repeats a field that has a role, or is a revision that never goes back;
+- it has one word for all successful operations, and others only in timeouts or as a failure's message.
 
 How a field correlates with the results is not weighed. That mistakes a store's bug for a harmless field, or a
 refusal for a bug, as soon as a log is written in a style that nobody has thought of.
 
 Each other field gets a `Question` that is *required*: only the user can settle it. Errors get an ordinary
 one, which withholds a pass if it wouldn't hold with those errors as refusals.
+
+A file in the native format needs no guess, so its further fields are only weighed (`questions.py`).
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from .effects import tokens
 from .guess_flags import NO, YES
 from .guess_results import written_values
 from .guess_times import NUMBER, intervals, overlaps
-from .questions import alternative_for, is_named_like_outcome, kind_of_call
+from .questions import MAX_WORDS, alternative_for, is_named_like_outcome, kind_of_call
 from .reading import ANY, Alternative, Choice, Question
 from .records import word_of
 from .translation import Outcomes, whole_objects
@@ -43,9 +45,10 @@ MAX_NAMED_ERRORS = 6
 
 def ask_about_leftovers(guess: Guess) -> None:
     """Add a question for each field that is not explained, and for the errors that may be refusals."""
-    _set_reports_aside(guess)
+    if not guess.is_native:
+        _set_reports_aside(guess)
     leftovers = _Leftovers(guess)
-    for path in guess.table.paths if ANY not in guess.names.ignored else ():
+    for path in () if guess.is_native or ANY in guess.names.ignored else guess.table.paths:
         if functions := leftovers.unexplained_in(path):
             earlier = [each for each in guess.questions if each.path == path and each.assumed.ignored]
             guess.questions[:] = [each for each in guess.questions if each not in earlier]
@@ -165,9 +168,30 @@ class _Leftovers:
         }
         if len(used) == 1:
             return not (used <= set(NO) and is_named_like_outcome(path))
+        if vocabulary.REVISION.exactly(path):
+            return self._advances_with_time(path)
         clients = self._table.first_of(self._reading.fields("client"))
         numbers = {(str(clients[call.request]), words[call.request]) for call in calls}
         return vocabulary.is_serial_number(path) and len(numbers) == len(calls)
+
+    def _advances_with_time(self, path: str) -> bool:
+        """Return whether no answer's number is less than an earlier one of its key, and a write's is more."""
+        guess, events = self._guess, []
+        keys = [self._table.words(each) for each in self._reading.fields("key")]
+        for function, calls in self._answered.items():
+            for call, number in zip(calls, guess.answered(path, calls), strict=True):
+                if type(number) is not int:
+                    return False
+                key = tuple(words[call.request] for words in keys)
+                is_write = vocabulary.kind_of(function) == "write"
+                events += [(call.start, False, key, number - is_write), (call.end, True, key, number)]
+        latest: dict[tuple[str, ...], int] = {}
+        for _, has_ended, key, number in sorted(events):
+            if has_ended:
+                latest[key] = max(number, latest.get(key, number))
+            elif number < latest.get(key, number):
+                return False
+        return True
 
     def _says_something(self, path: str, function: str) -> bool:
         """Return whether a field without a role tells anything about the calls of a function."""
@@ -184,7 +208,7 @@ class _Leftovers:
         if len(usual) > 1 or not all(self._is_label(path, word, function) for pair in usual for word in pair):
             return True
         return any(
-            (words[call.request], words[call.answer]) not in usual and not self._says_no_more(call)
+            (words[call.request], words[call.answer]) not in usual and not self._says_no_more(path, call)
             for call in calls
             if call.answer is not None and words[call.answer]
         )
@@ -236,13 +260,14 @@ class _Leftovers:
             if number is not None
         }
 
-    def _says_no_more(self, call: Call) -> bool:
-        """Return whether the rest of a call's answer can't matter: it timed out, or is a failed read."""
+    def _says_no_more(self, path: str, call: Call) -> bool:
+        """Return whether a field can't change an outcome: the call timed out, or it says why that failed."""
         meaning, _, word = self._outcomes.of(call.answer, call.function)
-        is_read = vocabulary.kind_of(call.function) == "read"
-        return (
-            meaning == "info" or bool(vocabulary.LOST_ANSWER.search(word)) or (is_read and meaning == "fail")
-        )
+        if meaning == "fail" and call.answer is not None:
+            is_reason = vocabulary.MESSAGE.fits(path)
+            is_reason = is_reason and not vocabulary.LOST_ANSWER.search(self._table.words(path)[call.answer])
+            return is_reason or vocabulary.kind_of(call.function) == "read"
+        return meaning == "info" or bool(vocabulary.LOST_ANSWER.search(word))
 
     def _has_unread_words(self, path: str, function: str) -> bool:
         """Return whether a field has a guessed role, under which different answers all count as success."""
@@ -276,7 +301,8 @@ class _Leftovers:
     def question(self, path: str, functions: Sequence[str], suspected: Sequence[Alternative]) -> Question:
         """Return the question about an unexplained field. `suspected` are meanings that earlier steps saw."""
         answers = [*suspected, *_meanings_of_answer(self._guess, path, functions)]
-        if len(answers) == len(suspected) or set(self._table.words(path)) <= {"", *NO, *YES}:
+        is_data = len(answers) > len(suspected) or self._may_be_client(path)
+        if not is_data or set(self._table.words(path)) <= {"", *NO, *YES}:
             answers += self._meanings_of_words(path, functions)
         name = self._table.short_name(path)
         answers += [
@@ -314,9 +340,12 @@ class _Leftovers:
         guess, words = self._guess, self._table.words(path)
         groups: dict[tuple[str, str], list[Call]] = {}
         for function in functions:
-            for call in self._answered[function] or guess.calls[function]:
-                if call.answer is not None and not guess.stated_meaning(path, words[call.answer], function):
-                    groups.setdefault((kind_of_call(guess, function), words[call.answer]), []).append(call)
+            answered = set(self._answered[function])
+            for call in guess.calls[function]:
+                word = "" if call.answer is None else words[call.answer]
+                is_open = call in answered or (word and not self._says_no_more(path, call))
+                if is_open and not guess.stated_meaning(path, word, function):
+                    groups.setdefault((kind_of_call(guess, function), word), []).append(call)
         successes = self._words_of_found_values(path)
         successes -= (
             {"", *NO} if len(successes) == 1 else set()
@@ -324,8 +353,9 @@ class _Leftovers:
         doubtful = {
             word for _, word in groups if word not in successes and vocabulary.meaning_of_status(word) != "ok"
         }
+        has_few_words = len(doubtful) <= MAX_OFFERED_WORDS and len({word for _, word in groups}) <= MAX_WORDS
         rarest_first = sorted(groups.items(), key=lambda group: (len(group[1]), group[0]))
-        for (kind, word), calls in rarest_first if len(doubtful) <= MAX_OFFERED_WORDS else ():
+        for (kind, word), calls in rarest_first if has_few_words else ():
             has_values = kind == "read" and any(guess.value_of("result", call) for call in calls)
             is_omitted = not word and not any((kind, each) in groups for each in YES)
             if word in doubtful and not has_values and not is_omitted:
@@ -367,4 +397,6 @@ class _Leftovers:
         ):
             return None
         telling = [(path, word) for path, word in errors if word not in ("", *NO, *YES)]
+        if self._guess.is_native:  # its clients choose between fail and info themselves
+            telling = [(path, word) for path, word in telling if vocabulary.REFUSAL.search(word)]
         return max(telling, key=lambda each: self._reading.role(each[0], function) == "error", default=None)

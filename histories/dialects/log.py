@@ -53,8 +53,7 @@ class Log:
             guess_outcomes(guess)
             guess.apply_options_by_function()
             find_questions(guess)
-            if not guess.is_native:
-                ask_about_leftovers(guess)
+            ask_about_leftovers(guess)
         self.reading = guess.reading
         self.questions = [
             each

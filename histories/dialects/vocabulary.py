@@ -109,12 +109,14 @@ EXPECTED = _hint("old expected expect compare prev from", "old expected expect e
 NEW = _hint("new swap next desired update to", "new next desired")
 TRANSFER = _hint("from to amount accounts")
 VERSION = _hint("version")
+REVISION = _hint("revision rev modrevision lsn commitindex appliedindex logindex raftindex")
 TOKEN = _hint("", "token fence fencing")
 IF_ABSENT = _hint("ifabsent ifnotexists nx onlyifabsent createonly ifmissing ifnonematch")
 MARKS = ("happened", "final", "final?", "seek-to-beginning?")
 
 STATUS = _hint("status outcome state code rc type", "status outcome code errno")
 ERROR = _hint("error err exception reason", "error err errmsg exception exc failure throwable")
+MESSAGE = _hint("", "message msg detail details reason why description note text")
 OF_RETRIES = _hint("", "last prev previous retry retried first")
 """The error of an earlier attempt is not the outcome."""
 FLAGS = {
@@ -274,6 +276,8 @@ NO_ANSWER = re.compile(
     r"|\b5\d\d\b"
 )
 """Errors that are about the connection or the cluster, and say nothing about the data."""
+REFUSAL = re.compile(r"(?i)^429$|connection.?refused")
+"""Errors that come before a server has looked at the request."""
 NO_VALUE = re.compile(
     r"(?i)(.*[:.=] ?)?(err|http)?[ _]?(404 ?)?"
     r"((key|value|item|object|entry|record|row|document)( \S+)?[ _]?)?"

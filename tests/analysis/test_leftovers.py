@@ -31,6 +31,7 @@ HARMLESS = {
     "latency": lambda at: {"latencyMicros": 7 * at},
     "role of the node": lambda at: {"is_leader": at % 4 > 0},
     "serial number": lambda at: {"request_id": f"r{at}"},
+    "revision": lambda at: {"revision": 5 + at},
     "constant": lambda _: {"zork": False},
     "empty": lambda at: {"zork": [] if at % 2 else None},
     "option of reads": lambda at: {"zork": "quorum"} if (at % 2 and at < 16) or at == 18 else {},
@@ -41,6 +42,8 @@ UNEXPLAINED = {
     "unique": lambda at: {"zork": at + 100},
     "note": lambda at: {"zork": "hm"} if at % 3 == 1 else {},
     "half a harmless name": lambda at: {"node_verdict": "ab"[at % 3 == 0]},
+    "revision that goes back": lambda at: {"revision": 3 if at == 9 else at},
+    "revision that a write repeats": lambda at: {"revision": 7 if at == 8 else at},
     "number that repeats": lambda at: {"seq": at % 3},
     "flag of writes that is always false": lambda at: {} if at % 2 else {"zork": False},
 }
@@ -70,6 +73,12 @@ def test_a_further_field_of_the_native_format_is_only_named():
     ]
     verdict = splitbrain.check(events(*calls), map={"value": "value"})
     assert (verdict.valid, verdict.remarks[-1]) == (True, "These fields were not checked: zork.")
+
+
+@pytest.mark.parametrize(("status", "valid"), [(429, "unknown"), (503, True)])
+def test_the_native_format_is_asked_only_about_errors_that_come_before_a_request_is_read(status, valid):
+    calls = [("write", 1, 1, 200), ("write", 2, 2, status), ("read", None, 2, 200)]
+    assert splitbrain.check(events(*((*call, {"status": code}) for *call, code in calls))).valid == valid
 
 
 def test_the_options_of_each_answer_stand_on_a_line_of_their_own(tmp_path, capsys):
@@ -110,6 +119,12 @@ def test_a_pass_must_hold_if_every_error_but_a_lost_answer_was_a_refusal(failure
     for answers in questions_in(verdict.reason):
         words = [dict([text.split("=")]) for [(_, text)] in answers]
         assert [splitbrain.check(seen, rename=each).valid for each in words] == [False, True]
+
+
+@pytest.mark.parametrize(("field", "valid"), [("message", False), ("zork", "unknown")])
+def test_only_a_message_is_known_to_leave_a_failure_as_it_is(field, valid):
+    lines = rows(("put", 1), ("put", 2, {"status": "fail", field: "try later"}), ("get", 2), status="ok")
+    assert splitbrain.check(lines).valid == valid
 
 
 def exchanges(third):

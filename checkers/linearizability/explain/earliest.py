@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 MAX_VISITED_CALLS = 1_000_000
 """A second or two. It is enough for the whole bisection of a key with 50,000 calls."""
+MAX_SEARCHED_CALLS = 5_000
+"""In a longer key no search looks for an earlier violation: it would cost more than the refutation did."""
 
 
 def end_of(calls: Calls, refutation: Refutation) -> int:
@@ -40,7 +42,7 @@ def earlier_refutation(
     if model.fast:
         crash_shift = len(kinds.calls)
         kinds = with_crashed(kinds)
-    method = "fast" if model.fast else "auto"
+    method = "fast" if model.fast or len(calls.kinds) > MAX_SEARCHED_CALLS else "auto"
     low = 0
     high = before
     end = high - 1  # most keys have one violation, and then this trial is the only one

@@ -46,6 +46,9 @@ and crashed calls, so breaking one refutes the history, with a contradiction of 
 - *two-cas*: two completed calls each replaced the value v, and v was there at most once: it has a single
   writer of any status, or it is the initial value and has none. (A cas from v to v is itself a writer of
   v, so both replaced it by something else.) After the first of them v never returns.
+- *overwritten* (`refute_stale_read`): v was there at most once, and a call that wrote or read it had returned
+  when a write of another value was invoked. That write had returned when a read of v was invoked. So it
+  stands between v's only write and the read. Zones find this too, so it is tried only where they don't apply.
 
 The conditions apply to accesses, so the caller passes only keys whose calls are all `flat`. The loops are in
 `zones.py`.
@@ -105,6 +108,16 @@ def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
         writer = first_writer[accesses.reads[call]]
         return Refutation("two-cas", (call, other) if writer == NO_CALL else (writer, call, other))
     return None
+
+
+def refute_stale_read(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses) -> Refutation | None:
+    """Return the first read of a value that was written once and had been overwritten, or None."""
+    del calls, kinds
+    watch.begin("looking for stale reads")
+    core = zeros(4)
+    if not zones.find_stale_read(accesses, core):
+        return None
+    return Refutation("overwritten", [call for call in dict.fromkeys(plain(core)) if call != NO_CALL])
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None = None) -> Outcome:

@@ -16,7 +16,8 @@ In any linearization the calls of a block stand together, in a fixed order. So o
 4. `write_blocks` lists the calls of each block, checks their order against real time, and finds its zone.
 5. `compare_blocks` joins the sorted blocks to a linearization, unless two must precede each other.
 
-`break_condition` is no part of these steps. It is a quick test that also holds for values with many writers.
+`break_condition` and `find_stale_read` are no part of these steps. They are quick tests that also hold if
+some values have many writers.
 """
 
 from __future__ import annotations
@@ -130,6 +131,60 @@ def break_condition(calls: Accesses, first_writer: Column) -> Conflict:
                 return Conflict(TWO_CAS, replaced_by[value], call)
             replaced_by[value] = call
     return Conflict(FINE, NO_CALL, NO_CALL)
+
+
+@kernel
+def find_stale_read(calls: Accesses, core: Column) -> int:
+    """Find the first read of a value that was written once, and certainly overwritten before the read began.
+
+    If there is one, return 1 and fill `core` with the writer, the first call to return with that value, the
+    overwriting call, and the read. The first two are `NO_CALL` for the initial value.
+    """
+    count = len(calls.reads)
+    writer = filled(calls.values, NO_CALL)
+    times_written = _count_writes(calls, writer)
+    first_shown = filled(calls.values, NO_CALL)
+    first_write_from = filled(count + 1, NO_CALL)  # of the writes from this call on, the first to return
+    for step in range(count):
+        call = count - 1 - step
+        first_write_from[call] = first_write_from[call + 1]
+        if calls.reads[call] != NONE:
+            first_shown[calls.reads[call]] = _first_to_return(calls, call, first_shown[calls.reads[call]])
+        if calls.writes[call] != NONE:
+            first_shown[calls.writes[call]] = _first_to_return(calls, call, first_shown[calls.writes[call]])
+            first_write_from[call] = _first_to_return(calls, call, first_write_from[call])
+    for call in range(count):
+        value = calls.reads[call]
+        if value == NONE or calls.returns[call] == FOREVER or times_written[value] != 1:
+            continue
+        shown = NO_CALL if value == INITIAL else first_shown[value]
+        later = 0 if value == INITIAL else _invoked_before(calls, calls.returns[shown])
+        other = first_write_from[later]
+        if other != NO_CALL and other != writer[value] and calls.returns[other] < calls.invokes[call]:
+            core[0], core[1], core[2], core[3] = writer[value], shown, other, call
+            return 1
+    return 0
+
+
+@part
+def _first_to_return(calls: Accesses, call: int, other: int) -> int:
+    """Return the one of two calls that returned first. `other` is `NO_CALL` or has returned."""
+    if calls.returns[call] != FOREVER and (other == NO_CALL or calls.returns[call] < calls.returns[other]):
+        return call
+    return other
+
+
+@part
+def _invoked_before(calls: Accesses, position: int) -> int:
+    """Return how many calls were invoked before a position."""
+    low, high = 0, len(calls.invokes)
+    while low < high:
+        middle = (low + high) // 2
+        if calls.invokes[middle] < position:
+            low = middle + 1
+        else:
+            high = middle
+    return low
 
 
 @part

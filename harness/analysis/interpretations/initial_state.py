@@ -161,26 +161,35 @@ def _shown_by(calls: Calls, kinds: Kinds, model: Model) -> Iterator[_Shown]:
     """Yield the values that were read before any operation that could have written them began."""
     written: dict[int, int] = {}
     others: dict[int, int] = {}
-    for kind, invoke in zip(calls.kinds, calls.invokes, strict=True):
+    for invoke, kind in _first_of_each_kind(calls.invokes, calls.kinds):
         if kinds.writes[kind] != NONE:
             written.setdefault(kinds.writes[kind], invoke)
         elif not (kinds.flat[kind] or kinds.observer[kind]):
             others.setdefault(kind, invoke)
-    looked_at: set[int] = set()
-    for returned, kind in sorted(zip(calls.returns, calls.kinds, strict=True)):
+    looked_at = 0
+    for returned, kind in _first_of_each_kind(calls.returns, calls.kinds):
         number, call = kinds.reads[kind], kinds.calls[kind]
         if number == NONE and (kinds.flat[kind] or not kinds.observer[kind] or call.f not in _READS):
             continue
-        if kind in looked_at or returned >= written.get(number, FOREVER):
+        if returned >= written.get(number, FOREVER):
             continue
-        if others and len(looked_at) == MAX_RESULTS_PER_KEY:
+        if others and looked_at == MAX_RESULTS_PER_KEY:
             return
-        looked_at.add(kind)
+        looked_at += 1
         value = kinds.values[number] if number != NONE else call.result
         if not any(
             invoke < returned and model.may_leave(kinds.calls[by], value) for by, invoke in others.items()
         ):
             yield _Shown(calls.key, value, returned)
+
+
+def _first_of_each_kind(positions: Sequence[int], kinds: Sequence[int]) -> list[tuple[int, int]]:
+    """Return the least position of each kind of call with that kind, in ascending order."""
+    first = dict.fromkeys(kinds, FOREVER)
+    for position, kind in zip(positions, kinds, strict=True):
+        if position < first[kind]:  # noqa: PLR1730 - calling `min` would take twice as long
+            first[kind] = position
+    return sorted(zip(first.values(), first, strict=True))
 
 
 class _Asked:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.builder import READS
 from splitbrain.histories.history import INFO, OK, History
+from splitbrain.histories.tabled import Tabled
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -104,6 +105,11 @@ def null_word(history: History) -> str | None:
             if (isinstance(each, str) and not NUMBER.fullmatch(each)) or each in numbers:
                 yield _as_text(each)
 
+    table = history.results.table if isinstance(history.results, Tabled) else None
+    if table is not None and not any(
+        word for each in table for leaf in _leaves(each) for word in words(leaf)
+    ):
+        return None  # the distinct values are far fewer than the operations
     read = {word for _, found in _accesses(history) if found is not None for word in words(found)}
     if read:
         read -= {word for wrote, _ in _accesses(history) for word in words(wrote)}

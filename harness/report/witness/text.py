@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...agent.exits import begins_with_cause
 from ..text import DEFAULT_WIDTH, GAP, clock, plural, shorten, wrap
 
 if TYPE_CHECKING:
@@ -216,6 +215,8 @@ def _details(witness: Witness, width: int, log_lines: int | None) -> Iterator[st
         if len(lines) == 1:
             yield from wrap(text, width, f"{name}: ", GAP)
             continue
+        from ...agent.exits import begins_with_cause  # noqa: PLC0415  only a node's log has several lines
+
         part = "beginning" if begins_with_cause(lines) else "end"
         count = log_lines or len(lines)
         shown = lines[:count] if part == "beginning" else lines[-count:]

@@ -6,7 +6,7 @@ import pytest
 
 from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.checkers.decide import check_history
-from splitbrain.checkers.isolation import rw_register
+from splitbrain.checkers.isolation import disjoint_spans, rw_register
 from splitbrain.checkers.models import RwRegister
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
@@ -43,6 +43,12 @@ def test_a_long_correct_history_needs_no_correction_by_the_solver(level, monkeyp
     result = check_history(history, RwRegister, consistency=level)
     assert result.valid is True
     assert verify(result.certificate, history).holds is True
+
+
+@pytest.mark.parametrize("level", ["serializable", "snapshot-isolation"])
+def test_writes_that_keep_to_real_time_spare_the_search_among_all_orders(level, monkeypatch):
+    monkeypatch.delattr(disjoint_spans, "_forced_edges")
+    assert check_history(stale_readers(Random(1), 600, lag=15), RwRegister, consistency=level).valid is True
 
 
 @pytest.mark.parametrize("count", [15, pytest.param(400, marks=pytest.mark.slow)])
