@@ -310,6 +310,7 @@ class _Leftovers:
             for role, words, fits in (
                 ("process", "client", self._may_be_client),
                 ("time", "time", self._may_be_time),
+                ("value", "value", self._may_be_value),
             )
             if fits(path)
         ]
@@ -323,6 +324,15 @@ class _Leftovers:
 
     def _repeats(self, path: str) -> bool:
         return 2 * len(set(self._table.words(path))) <= len(self._table.records)
+
+    def _may_be_value(self, path: str) -> bool:
+        """Return whether a field of every write varies more than the one that the data made their value."""
+        guess, writes = self._guess, self._guess.of_kind("write", "insert")
+        chosen = self._reading.fields("argument", writes[0].function) if writes else []
+        if not chosen or vocabulary.VALUE.fits(chosen[0]) or chosen[0] in guess.stated:
+            return False
+        own = guess.asked(path, writes)
+        return None not in own and len(tokens(own)) > len(tokens(guess.asked(chosen[0], writes)))
 
     def _may_be_time(self, path: str) -> bool:
         if not self._guess.has_events or self._reading.fields("time"):

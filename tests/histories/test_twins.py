@@ -30,6 +30,7 @@ ASKED = {
     33: "a made-up flag of a cas, which has three answers",
     465: "two open fields",
     492: "a count that could be an outcome",
+    2629: "a field of nodes that was taken for the value",
     2408: "two open fields, of which neither alone explains the violation",
 }
 SEEDS = [

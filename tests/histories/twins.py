@@ -370,12 +370,12 @@ def _is_true(reading, flag, text):
         own = roles[field].get(reading["functions"].get(function, function), "none")
         only_succeeds = set(meanings.get(field, {}).values()) == {"ok"}
         return only_succeeds or (
-            own == "none" if function else set(roles[field].values()) <= {"none", "time"}
+            own in ("none", "result") if function else set(roles[field].values()) <= {"none", "time"}
         )
     if flag == "--map":
-        return {"process": "client"}.get(left, left) in roles[field].values() or FLAGS.get(
-            left
-        ) in meanings.get(field, {}).values()
+        return {"process": "client", "value": "argument"}.get(left, left) in roles[
+            field
+        ].values() or FLAGS.get(left) in meanings.get(field, {}).values()
     *where, word = left.split(":")
     named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
     return any(each.get(word) == right for each in named)
