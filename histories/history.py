@@ -165,6 +165,9 @@ class History(Sequence[Operation]):
     and `results` hold arguments and results; `unapplied` the indices of operations that compared
     unequal; `errors` the reasons given, by index.
 
+    All columns have one length, and `invoke` rises strictly. An operation that was completed has
+    `invoke < complete`, and one that never was has the status info.
+
     `keys` may hold any JSON value; an operation without a key has the id of None. `nemesis` holds the
     original nemesis lines, each with its "position". `notes` are the reader's remarks. `actions` is set
     only for large files of transactions. All attributes are read-only.

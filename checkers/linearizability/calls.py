@@ -119,6 +119,9 @@ class Calls(NamedTuple):
 
     `kinds`, `invokes` (line positions), `returns` (line positions or `FOREVER`) and `indices` (into the
     history's operations) are parallel columns. They are lists, or arrays where kernels will take them.
+
+    `invokes` rises, and each call returns after its invocation. Call a precedes call b in real time exactly
+    if `returns[a] < invokes[b]`, so a crashed call precedes none.
     """
 
     key: Any

@@ -81,6 +81,9 @@ ClientNews: TypeAlias = ClientMessage | ClientUnreachable | ClientDisconnected
 class Interpreter:
     """Asks a generator for operations, has clients perform them, journals both ends.
 
+    Bit i of `_free` is set exactly if thread i has no open operation. `_index` is the position of the next
+    line of the history. The generator is not asked before `_ask_at`, which each event sets back to 0.
+
     Args:
         generator: what to do; anything that `splitbrain.generators.lift` takes.
         concurrency: how many threads, each with one operation open at most.

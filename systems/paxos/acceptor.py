@@ -10,7 +10,11 @@ NOTHING: list[Json] = [[0, ""], None]
 
 
 class Acceptor(Node):
-    """Answers the prepare and accept requests of proposers."""
+    """Answers the prepare and accept requests of proposers.
+
+    For each key, the promised ballot never falls, and is never below the accepted one. Both are on disk
+    before any answer tells of them, so that a crash can't take back a promise.
+    """
 
     def setup(self) -> None:
         self.promised: dict[str, list[Json]] = {}  # key -> the highest ballot answered

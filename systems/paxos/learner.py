@@ -4,7 +4,7 @@ from .. import Json, Node, is_majority
 
 
 class Learner(Node):
-    """Finds out which values were chosen."""
+    """Finds out which values were chosen. An entry of `chosen` never changes, but a crash loses all."""
 
     def setup(self) -> None:
         self.acceptances: dict[tuple[Json, ...], set[str]] = {}  # key and ballot -> who has accepted

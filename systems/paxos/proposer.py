@@ -8,7 +8,11 @@ Preparation = tuple[list[Json], dict[str, list[Json]]]
 
 
 class Proposer(Learner):
-    """Gets one value chosen for each key: a client's, or one that may have been chosen before."""
+    """Gets one value chosen for each key: a client's, or one that may have been chosen before.
+
+    Two rules keep agreement. No ballot is used twice, even after a crash, since `rounds` is at least the
+    round of each ballot on disk. And a ballot gets one value: its key leaves `preparing` when that is sent.
+    """
 
     def setup(self) -> None:
         super().setup()

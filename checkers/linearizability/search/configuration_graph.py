@@ -90,6 +90,9 @@ class Walk:
 
     A configuration is one integer: node << width | mask. A node is an interned pair of state and use
     (the state itself where nothing crashed); the mask has the bits of open calls that are linearized.
+
+    After each return, every configuration in `alive` has linearized all calls that have returned so far, in
+    the order of its trail. If the history can be linearized at all, it can be from one of them.
     """
 
     def __init__(self, key: Canonical, kinds: Kinds, budget: Budget) -> None:

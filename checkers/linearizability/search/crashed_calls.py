@@ -33,7 +33,11 @@ class Run(NamedTuple):
 
 
 class Supply:
-    """The crashed calls of one key, and how many of each kind have been invoked so far."""
+    """The crashed calls of one key, and how many of each kind have been invoked so far.
+
+    A *use* has a bit for each crashed call. Within a group it sets only the lowest bits, since the oldest
+    calls are taken first, and never more of them than have been invoked.
+    """
 
     def __init__(self, calls: Calls, kinds: Kinds, *, flat: bool) -> None:
         members: dict[int, list[int]] = {}
