@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 EXCERPT_LINES, STACK_LINES = 20, 40
 SAME_REPORT_LINES = 30
-"""Causes that are at most this far apart belong to one report, such as an assertion and its backtrace."""
+"""Causes with at most so many lines of text between them are one report, such as a panic and its stack."""
 PYTHON_TRACEBACK = "Traceback (most recent call last):"
 LINES_AFTER_TRACEBACK = 5
 """A traceback that more lines follow was only logged, and the program went on."""
@@ -103,11 +103,16 @@ def excerpt(log: str) -> list[str]:
         # Redis's own report is long, and may crash again.
         return lines[reports[-1] : reports[-1] + STACK_LINES]
     first = last = causes.pop()
-    while causes and first - causes[-1] <= SAME_REPORT_LINES:
+    while causes and _words_among(lines[causes[-1] : first]) <= SAME_REPORT_LINES:
         first = causes.pop()
     if lines[first].startswith(BACKTRACE) and (said := last_sentence(lines[: first + 1])) is not None:
         return [lines[said], *lines[first : last + STACK_LINES]]  # the stack is ours, and says only where
     return lines[first : last + STACK_LINES]
+
+
+def _words_among(lines: Sequence[str]) -> int:
+    """Count the lines that are not frames of a stack, which can have any depth."""
+    return sum(not _OF_A_STACK.match(line) for line in lines)
 
 
 def _until_shutdown(lines: list[str]) -> list[str]:

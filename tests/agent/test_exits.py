@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.agent.exits import excerpt, is_crash, reason
+from splitbrain.agent.exits import BACKTRACE, excerpt, is_crash, reason
 
 STACKS = "".join(f"goroutine {number} [running]:\nmain.run()\n" for number in range(500))
 
@@ -36,3 +36,11 @@ def test_a_segmentation_fault_is_a_crash_without_a_word_in_the_log_and_an_abort_
     assert is_crash("signal 11 (SIGSEGV)", "")
     assert is_crash("exit status 139", "")
     assert not is_crash("signal 6 (SIGABRT)", "")
+
+
+@pytest.mark.parametrize("frames", [5, 30, 300])
+def test_a_panic_is_named_by_its_message_however_deep_its_stack(frames):
+    panic = "thread 'main' panicked at src/log.rs:7:9: the term went back"
+    stack = "".join(f"  {number}: store::apply\n     at src/log.rs:{number}\n" for number in range(frames))
+    log = f"{panic}\n{stack}VERSION: 1.0\n{BACKTRACE}\n#0  0x00007f in abort ()\n"
+    assert reason("\n".join(excerpt(log))) == panic
