@@ -101,6 +101,7 @@ class Nftables(Firewall):
 
     _there = False
     _rule_count = 0
+    """The number of our rules, or 0 if they only accept. Then nobody needs to know that they are gone."""
 
     def check(self) -> None:
         run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
@@ -110,7 +111,8 @@ class Nftables(Firewall):
         if self._rule_count and len(self._listed("rule")) != self._rule_count:
             self.on_loss(RULES)
         run(["nft", "-f", "-"], self._script(rules))
-        self._there, self._rule_count = True, len(rules)
+        self._there = True
+        self._rule_count = len(rules) if any(rule.action != "accept" for rule in rules) else 0
 
     def _listed(self, kind: str) -> list[dict[str, Any]]:
         """Return each "rule" or "counter" of our table, or nothing if the table is gone."""
