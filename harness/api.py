@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Unpack
 from . import parts
 from .backends.capabilities import is_simulated
 from .backends.netns.network import as_root
-from .errors import UsageError
+from .errors import UnavailableFaultError, UsageError
+from .faults.claims import left_out_in_words
 from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .runner.prepare import Prepared, prepare, prepare_again
@@ -27,6 +28,7 @@ from .support.server_settings import names_running_system
 
 if TYPE_CHECKING:
     import os
+    from collections.abc import Callable
 
     from .runner.loop import Watcher
     from .spec.run_spec import RunSpec
@@ -75,8 +77,31 @@ def execute_run(
     watch: Watcher = lambda *_, **__: None,
     *,
     fail_fast: bool = False,
+    say: Callable[[str], object] = lambda _sentence: None,
 ) -> tuple[Verdict, RunDirectory]:
-    """Carry out a prepared run on its backend. `watch` is called as the run goes on."""
+    """Carry out a prepared run on its backend. `watch` is called as the run goes on.
+
+    If a host can't have one of the default faults, the run begins again without that, and `say` is told.
+    """
+    lacks: set[str] = set()
+    while True:
+        try:
+            return _execute(prepared, store, watch, fail_fast=fail_fast)
+        except UnavailableFaultError as error:
+            if prepared.with_default_faults is None or lacks.issuperset(error.lacks):
+                raise
+            lacks.update(error.lacks)
+            fewer = prepare(prepared.with_default_faults, lacks)
+            left_out = prepared.spec.plan.fault_names - fewer.spec.plan.fault_names
+            if not (left_out and fewer.spec.plan.faults):
+                raise
+            say(left_out_in_words(left_out, error.why))
+            say(describe(prepared := fewer))
+
+
+def _execute(
+    prepared: Prepared, store: Path, watch: Watcher, *, fail_fast: bool
+) -> tuple[Verdict, RunDirectory]:
     file = Path(prepared.spec.system.rpartition(":")[0])
     if file in LOADING:  # each process of the run would load it, and so start a run of its own
         raise UsageError(

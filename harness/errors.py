@@ -45,6 +45,13 @@ class UsageError(Exception):
     exit_code = USAGE
 
 
+class UnavailableFaultError(UsageError):
+    """A host `lacks` capabilities that some faults of a run need. `why` says what it would take."""
+
+    lacks: tuple[str, ...] = ()
+    why = ""
+
+
 def check_limit(limit: Limit, found: float, advice: str) -> None:
     """Raise `UsageError` if something is past one of the stated limits."""
     if not found <= limit.most:

@@ -14,7 +14,7 @@ import signal
 import sys
 from typing import TYPE_CHECKING, Any
 
-from .errors import HARNESS, UNKNOWN, USAGE, VALID
+from .errors import HARNESS, UNKNOWN, USAGE, VALID, UnavailableFaultError
 from .support.state import undo_folder
 from .support.terminal import filtered_output
 
@@ -64,8 +64,11 @@ def _tell_of_leftovers() -> None:
 
 def _main(words: Sequence[str]) -> int:
     sentence, code = "", VALID
+    fields: dict[str, Any] = {}
     try:
         sentence, code = _run(words)
+    except UnavailableFaultError as error:
+        sentence, code, fields = str(error), USAGE, {"lacks": error.lacks, "why": error.why}
     except KeyboardInterrupt:
         sentence, code = "Interrupted.", UNKNOWN
     except MemoryError:
@@ -79,7 +82,7 @@ def _main(words: Sequence[str]) -> int:
         traceback.print_exc()
         sentence, code = "Internal error in splitbrain; see the traceback above.", HARNESS
     if sentence:
-        _say(sentence, code, json_output="--json" in words)
+        _say(sentence, code, fields, json_output="--json" in words)
     return code
 
 
@@ -105,6 +108,8 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
         command_path = context.command_path if context else "splitbrain"
         said = " ".join(error.format_message().split()).removesuffix(".")
         return f"{said} (see {command_path} --help)", USAGE
+    except UnavailableFaultError:
+        raise
     except (UsageError, UndecidedError, HarnessError) as error:
         return str(error), error.exit_code
     except Exception as error:
@@ -146,8 +151,8 @@ def _discard_output() -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def _say(sentence: str, code: int, *, json_output: bool) -> None:
-    """Print an error to stderr, and with --json also to stdout in place of the verdict."""
+def _say(sentence: str, code: int, fields: dict[str, Any], *, json_output: bool) -> None:
+    """Print an error to stderr. With --json it also takes the place of the verdict, with more `fields`."""
     with contextlib.suppress(OSError, ValueError):
         print(f"splitbrain: {sentence}", file=sys.stderr)  # noqa: T201  the one place that ends a command
     if json_output:
@@ -156,7 +161,7 @@ def _say(sentence: str, code: int, *, json_output: bool) -> None:
         from .verdict import failed  # noqa: PLC0415  as above
 
         with contextlib.suppress(OSError, ValueError):
-            print(json.dumps(failed(sentence, code).to_json()), flush=True)  # noqa: T201  as above
+            print(json.dumps(failed(sentence, code).to_json() | fields), flush=True)  # noqa: T201  as above
 
 
 if __name__ == "__main__":

@@ -104,6 +104,10 @@ def _anomalies_of_gaps(
     holders: dict[Hashable, Operation] = {}
     for read in (*(each for each in reads if each.invoke > gaps[0][0].invoke), *last):
         holders |= dict.fromkeys(_elements(subject, read), read)
+    # One client of several may have asked a node that lags, while other nodes have the element.
+    is_one_view = (
+        len({read.process for read in last}) == 1 < len({each.process for each in subject.operations})
+    )
     anomalies: dict[tuple[str, frozenset[Hashable]], Anomaly] = {}  # reads with the same gap show one anomaly
     for read, missing in gaps:
         held = {
@@ -115,7 +119,12 @@ def _anomalies_of_gaps(
             if elements and (name, frozenset(elements)) not in anomalies:
                 ordered = [each for each in known if each in elements]
                 anomaly = _gap(
-                    name, read, [known[each] for each in ordered], len(known), holders.get(ordered[0])
+                    name,
+                    read,
+                    [known[each] for each in ordered],
+                    len(known),
+                    holders.get(ordered[0]),
+                    is_one_view=is_one_view,
                 )
                 if name == MISSING:
                     anomaly = anomaly._replace(details={**(anomaly.details or {}), "lags": has_whole_copy})
@@ -189,7 +198,13 @@ def _missing_elements(
 
 
 def _gap(
-    name: str, read: Operation, absent: Sequence[_Known], total: int, holder: Operation | None
+    name: str,
+    read: Operation,
+    absent: Sequence[_Known],
+    total: int,
+    holder: Operation | None,
+    *,
+    is_one_view: bool,
 ) -> Anomaly:
     values, proof = [each.value for each in absent], absent[0].by
     how = "was returned by" if proof.f.endswith("read") else "was added by"
@@ -199,7 +214,8 @@ def _gap(
         " completed before"
     )
     if name == LOST or holder is None:
-        return Anomaly(name, f"{count} lost: at the end, {lacks}", read, [proof, read], {"lost": values})
+        fate = "lost, or missing on a node" if is_one_view else "lost"
+        return Anomaly(name, f"{count} {fate}: at the end, {lacks}", read, [proof, read], {"lost": values})
     what = "missing on a node: at the end," if name == MISSING else "late, which is not linearizable:"
     sentence = f"{count} {what} {lacks}, and {named(holder)} has it"
     return Anomaly(name, sentence, read, [proof, read], {"elements": values})

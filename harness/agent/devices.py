@@ -15,6 +15,7 @@ from splitbrain.systems.runtime.log import PENDING, cut, materialise
 
 from .clock.process_clocks import Clock, Clocks
 from .disk.mounts import Disk, enter_mount_namespace
+from .lacking import providing
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -46,20 +47,23 @@ class HostDevices:
         self._kind = kind or NodeDevices
         self._clocks = None
         if "clocks" in needs or IDLE_TIME in needs:
-            self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs)
+            with providing(["clocks"]):
+                self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs)
         self._disks: dict[str, Disk] = {}
         self._disk_command = (*command, "disk")
         self._mounts = bool(NEED_DISKS.intersection(needs))
         if self._mounts:
-            enter_mount_namespace(allow_user_namespace=not sudo)
+            with providing(NEED_DISKS):
+                enter_mount_namespace(allow_user_namespace=not sudo)
 
     def prepare_devices(self, folders: Mapping[str, Path], seed: int = 0) -> dict[str, NodeDevices]:
         """Return each node's devices, given its data folder. Raises OSError if the host lacks support."""
         if self._mounts:
-            for node, folder in folders.items():
-                self._disks[node] = Disk(folder, self._disk_command, f"{seed}/{node}")
-            for disk in self._disks.values():
-                disk.wait()
+            with providing(NEED_DISKS):
+                for node, folder in folders.items():
+                    self._disks[node] = Disk(folder, self._disk_command, f"{seed}/{node}")
+                for disk in self._disks.values():
+                    disk.wait()
         devices = {}
         for node, folder in folders.items():
             clock = self._clocks.clock(node) if self._clocks else None

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, Literal, Required, TypedDict
 from splitbrain.systems.external import UPLOADED
 
 from .devices import HostDevices, NodeDevices
+from .lacking import providing
+from .network.link_policy import LINK_CAPABILITIES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -38,6 +40,8 @@ class Launch(TypedDict, total=False):
     """The roles that its first start waits for."""
     restart: Literal["no", "on-failure", "always"]
     """Whether it is started again when it exits by itself. Otherwise that is a crash."""
+    may_fork: bool
+    """Whether a node of steps may be a fork of its supervisor (`forking.py`)."""
     start: list[str]
     restart_command: list[str]
     """The command of every start after the first that came up."""
@@ -125,7 +129,8 @@ class Site:
 
         The files of the clocks go to `place`. Raises OSError if this host can't have the run's faults.
         """
-        links.prepare(self.needs)
+        with providing(LINK_CAPABILITIES):
+            links.prepare(self.needs)
         self.devices = HostDevices(
             self.needs, place or self.folder, self.command, sudo=links.need_root(), kind=kind
         )

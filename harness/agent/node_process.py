@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import random
 import signal
+import sys
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -25,7 +26,7 @@ from .network.links import Links, ProxiedLinks
 
 if TYPE_CHECKING:
     import selectors
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
     from .devices import NodeDevices
     from .launch import Launch, Site
@@ -36,12 +37,14 @@ LOG_LINE_CHARACTERS = 800
 RESET = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE, signal.SIGCHLD)
 """Signals that are reset to their default action in a node, however the supervisor handles them."""
 
+HERE = "on this machine"
+"""For the node of a remote host, the controller puts that host's name in its place."""
 EXTERNAL_SIGNAL_CAUSES = {
-    signal.SIGKILL: "the machine may be out of memory; free some, or run fewer nodes",
-    signal.SIGBUS: "the disk may be full; free some space",
-    signal.SIGTERM: "it came from another process on this machine",
-    signal.SIGINT: "it came from another process on this machine",
-    signal.SIGHUP: "it came from another process on this machine",
+    signal.SIGKILL: f"memory may have run out {HERE}; free some, or run fewer nodes",
+    signal.SIGBUS: f"the disk may be full {HERE}; free some space",
+    signal.SIGTERM: f"it came from another process {HERE}",
+    signal.SIGINT: f"it came from another process {HERE}",
+    signal.SIGHUP: f"it came from another process {HERE}",
 }
 """The likely source of each signal, if the supervisor did not send it."""
 
@@ -119,19 +122,7 @@ class NodeProcess:
         control_read, control_write = os.pipe()
         report_read, report_write = os.pipe()
         try:
-            pid = os.posix_spawn(
-                self._command[0],
-                self._command,
-                {**os.environ, **self.devices.environment, **self._site.environment(self.launch["role"])},
-                file_actions=[
-                    (os.POSIX_SPAWN_DUP2, control_read, 0),
-                    (os.POSIX_SPAWN_DUP2, report_write, 1),
-                    (os.POSIX_SPAWN_DUP2, log, 2),
-                ],
-                setpgroup=0,
-                setsigmask=(),
-                setsigdef=RESET,
-            )
+            pid = self._spawn((control_read, report_write, log))
         except OSError:
             os.close(control_write)
             os.close(report_read)
@@ -148,6 +139,24 @@ class NodeProcess:
         for trigger in self.armed.values():
             pipe.write({"arm": trigger})
         return self.incarnation
+
+    def _spawn(self, streams: Sequence[int]) -> int:
+        """Start a process with these as its standard input, output and error, and return its pid."""
+        environment = {**self.devices.environment, **self._site.environment(self.launch["role"])}
+        # The clock library is loaded only when a program starts.
+        if self.launch.get("may_fork") and not environment and self._command[0] == sys.executable:
+            from .forking import fork_node  # noqa: PLC0415  it imports the nodes' runtime
+
+            return fork_node(self._config["system"], streams, RESET)
+        return os.posix_spawn(
+            self._command[0],
+            self._command,
+            {**os.environ, **environment},
+            file_actions=[(os.POSIX_SPAWN_DUP2, stream, target) for target, stream in enumerate(streams)],
+            setpgroup=0,
+            setsigmask=(),
+            setsigdef=RESET,
+        )
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to the node's whole process group; nothing if it is dead."""
@@ -215,7 +224,7 @@ class NodeProcess:
         number = -code if code < 0 else code - 128  # a node that is asked to end exits with 128 + the signal
         how, cause = incarnation.failure.removesuffix(".") or describe_status(status), ""
         if incarnation.failure:
-            cause = f"{self.name} stopped because of an error on this machine: {incarnation.failure}"
+            cause = f"{self.name} stopped because of an error {HERE}: {incarnation.failure}"
         elif not incarnation.raised and number in EXTERNAL_SIGNAL_CAUSES:
             sent = signal.Signals(number)
             who = EXTERNAL_SIGNAL_CAUSES[sent]

@@ -4,7 +4,8 @@ It reads commands as JSON lines from its standard input and writes events to its
 
     {"open": {fields of `Site`}}        -> {"opened": true} once every node is up, or
                                            {"refused": {sentence, blame}}; "harness" is to blame, the "user",
-                                           or the "faults" that this host can't have
+                                           or the "faults" that this host can't have, since it "lacks" some
+                                           capabilities
     {"start": node}                     starts a node whose launch waits for other roles
     {"do": {ticket, action, fields...}} -> {"done": {ticket, outcome, error}}
     {"probe": {id, source, dest}}       -> {"probed": {node, id, src}} from the agent where it arrives
@@ -20,7 +21,7 @@ and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, 
 What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
 It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
-One thread; whatever must wait for a child or a message leaves a continuation and returns.
+It has one thread. Code that has to wait for a child or a message registers a callback, and returns.
 """
 
 from __future__ import annotations
@@ -43,6 +44,7 @@ from .children import Children
 from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from .guard import Guard
 from .json_pipe import JsonPipe
+from .lacking import LackError
 from .launch import LaunchError, Site
 from .node_process import Incarnation, NodeProcess, killed
 
@@ -62,7 +64,11 @@ GRACE_SECONDS = 0.5
 
 
 class Supervisor:
-    """One cluster, from its `open` command to its end."""
+    """One cluster, from its `open` command to its end.
+
+    A node has at most one process, and keeps it as its `incarnation` until that is reaped. The guard knows
+    each such process, so it can kill them if the supervisor dies. Once `_closing` is set, no node is started.
+    """
 
     def __init__(self, guard: Guard) -> None:
         self._guard = guard
@@ -120,7 +126,8 @@ class Supervisor:
             self.links, self.nodes = import_module(PROTOCOLS[protocol], __package__).deploy(site)
         except OSError as error:
             blame = "user" if isinstance(error, LaunchError) else "faults"
-            self._refuse({"refused": {"sentence": str(error), "blame": blame}})
+            lacks = error.lacks if isinstance(error, LackError) else []
+            self._refuse({"refused": {"sentence": str(error), "blame": blame, "lacks": lacks}})
             return
         if protocol != "steps":  # a node of steps is one process
             self._children = Children(self.loop, self.pipe.write)

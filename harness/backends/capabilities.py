@@ -27,15 +27,12 @@ WHERE: Mapping[str, tuple[str, ...]] = {
     "duplicate": BACKENDS,
     "strike": BACKENDS,
     "messages": (NETNS,),  # the controller sees each one before it goes on
-    "reorder": (SIM,),  # TCP keeps the order
+    "reorder": BACKENDS,
     "clocks": BACKENDS,
     "disks": BACKENDS,
     "full-disk": (LOCAL, NETNS, SSH),
     "files": (LOCAL, NETNS, SSH),  # a simulated disk has records only
 }
-
-NOT_EVERYWHERE = frozenset({"clocks", "disks", "full-disk"})
-"""Capabilities that need a compiler or namespaces. Default faults of real runs avoid them."""
 
 
 NAMESPACES = "namespaces"
@@ -87,11 +84,6 @@ def has(backend: str, trait: str) -> bool:
 def is_simulated(backend: str) -> bool:
     """Return whether a run follows from its specification alone, and measures no real time."""
     return backend == SIM
-
-
-def is_always_available(backend: str, capabilities: Iterable[str]) -> bool:
-    """Return whether a backend that has these capabilities has them on every machine."""
-    return is_simulated(backend) or NOT_EVERYWHERE.isdisjoint(capabilities)
 
 
 def can(system: type, capability: str) -> bool:

@@ -23,8 +23,9 @@ from ..agent import exits
 from ..agent.devices import IDLE_TIME
 from ..agent.launch import START_SECONDS, Launch
 from ..agent.network.strikes import dated
+from ..agent.node_process import HERE
 from ..agent.time_limits import stretched
-from ..errors import HarnessError, UndecidedError, UsageError
+from ..errors import HarnessError, UnavailableFaultError, UndecidedError, UsageError
 from .base import CLIENTS, Action, ClearLinks, LinkCounters, Probe, SetLinks
 from .client_connections import NodeClients
 from .events import (
@@ -61,12 +62,23 @@ ABORT_LOG_LINES = 4
 
 
 def stepped(
-    system: Shipment, members: Sequence[Member], bugs: Sequence[str] = (), watch: Sequence[str] = ()
+    system: Shipment,
+    members: Sequence[Member],
+    bugs: Sequence[str] = (),
+    watch: Sequence[str] = (),
+    *,
+    may_fork: bool = False,
 ) -> Setup:
     """Return the setup of nodes that our runtime steps. `watch` lists the note kinds that `poll` forwards."""
     launches: dict[str, Launch] = {
-        member.name: {"name": member.name, "role": member.role, "protocol": "steps", "startup": START_SECONDS}
-        for member in members
+        name: {
+            "name": name,
+            "role": role,
+            "protocol": "steps",
+            "startup": START_SECONDS,
+            "may_fork": may_fork,
+        }
+        for name, role, *_ in members
     }
     config = {"members": members, "system": system.reference, "bugs": bugs, "watch": watch}
     return Setup(launches, NodeClients(), system, config)
@@ -78,6 +90,9 @@ class ProcessCluster:
     `directory` is the run's `nodes/` folder, `needs` has the capabilities that faults require
     (`capabilities.py`), `skippable` is `--skip-idle`, and `clock` is a monotonic clock, both in nanoseconds.
     The placement and the clients use the selector, `turn` and `events` too.
+
+    Each ticket that `perform` returns gets exactly one `ActionDone`, also if its host is lost. `listening`
+    has a node's address from when its agent reports it up, until that reports it down.
     """
 
     def __init__(
@@ -367,8 +382,6 @@ class ProcessCluster:
                     return f"There is no link from {source!r} to itself."
                 if policy.rate is not None and policy.rate <= 0:
                     return f"A link's rate must be more than 0 bytes a second, not {policy.rate}."
-                if policy.reorder > 0:
-                    return "Messages between real processes can't be reordered; use --on sim."
         return None
 
     # The agents' side
@@ -417,6 +430,8 @@ class ProcessCluster:
                 if self.skipper is not None and "pid" in what:
                     self.skipper.launchers[what["node"]] = what["pid"]
             case "ended":
+                if self.placement.addresses and what.get("error"):
+                    what["error"] = what["error"].replace(HERE, f"on the host {host}", 1)
                 self._ended(what.pop("node"), what)
             case "children" if "crash" in what:
                 self.records[what["node"]].add_crash(ChildCrash(time=self.now(), **what["crash"]))
@@ -445,7 +460,10 @@ class ProcessCluster:
             sentence = f"{host}: {sentence}"
         if blame == "faults":
             can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
-            sentence += f" Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
+            advice = f"Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
+            refusal = self._failure = UnavailableFaultError(f"{sentence} {advice}")
+            refusal.lacks, refusal.why = tuple(what.get("lacks", ())), sentence
+            return
         self._failure = (HarnessError if blame == "harness" else UsageError)(sentence)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -114,7 +115,9 @@ def show_run(
                 phase="" if phase == "main" else phase,
             )
 
-        verdict, directory = execute_run(prepared, store, watch, fail_fast=fail_fast)
+        verdict, directory = execute_run(
+            prepared, store, watch, fail_fast=fail_fast, say=partial(click.echo, err=True)
+        )
     document = verdict.to_json()
     emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
     return verdict, directory

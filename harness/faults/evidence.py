@@ -136,12 +136,27 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
 
 
 def links_silent(observations: Sequence[Observation]) -> bool | None:
-    """Judge a cut: no probe over a cut link arrived during the fault, despite a sufficient timeout."""
+    """Judge a cut: no probe over a cut link arrived during the fault, despite a sufficient timeout.
+
+    A cut may be over before any probe has waited for that long. Then the messages that it met confirm it.
+    """
     probes = _probes(observations, "on")
     if any(probe.outcome["arrived"] for probe in probes):
         return False
     telling = [probe for probe in probes if getattr(probe.action, "within", 0.0) >= MIN_PROBE_TIMEOUT_SECONDS]
-    return True if telling else None
+    return True if telling or _messages_met(observations) else None
+
+
+def links_were_used(observations: Sequence[Observation]) -> bool | None:
+    """Judge a fault of links without probes: it was applied, and is refuted if it has met no message."""
+    return actions_succeeded("begin")(observations) and _messages_met(observations) != 0
+
+
+def _messages_met(observations: Sequence[Observation]) -> int | None:
+    """Return how many of the nodes' messages or packets a fault of links has met, if they were counted."""
+    lifted = [each.outcome for each in observations if isinstance(each.action, ClearLinks)]
+    counts = [each[kind] for each in lifted for kind in ("lines", "server_packets") if kind in each]
+    return sum(counts) if counts else None
 
 
 def links_alive(observations: Sequence[Observation]) -> bool | None:

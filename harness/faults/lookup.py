@@ -10,6 +10,7 @@ from ..backends.capabilities import RUNNING_SYSTEM, can, is_adapter
 from ..errors import UsageError, meant
 from ..plugins import registry
 from .aimed import aimed, among
+from .claims import WEATHER
 from .kinds.process import PowerCut, Stop
 from .targets import split_aim
 
@@ -41,6 +42,8 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
     if aim is not None:
         return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
     claim = "kill" if found.value is Stop else plain
+    if claim not in system.tolerated() and claim in WEATHER:
+        claim = found.value.implied_by
     if claim in own or not is_adapter(system):
         return found
     roles = parts.roles_that_tolerate(system, claim, on_disk=hits_disks(found.value))

@@ -37,7 +37,7 @@ from ..backends.events import ActionDone, BackendEvent, NodeExited, NodeNoted, N
 from .actions import Ask, Performer
 from .chase import Chase, Surroundings
 from .crash_points import Series
-from .evidence import Evidence, Observation, Stage, action_to_json, actions_succeeded
+from .evidence import Evidence, Observation, Stage, action_to_json, actions_succeeded, links_were_used
 from .executor import Executor
 from .node_state import Nodes
 from .observation import Sight, Watch, sight_over
@@ -88,7 +88,10 @@ class Nemesis:
     `faults` maps the plan's names to faults. `journal` appends a line to `faults.jsonl`, and `record(f,
     value, now)` appends one to the history. `clock_bound` is the drift that the system tolerates, as a
     fraction. `served` counts successful operations, and paces series of strikes. Times are nanoseconds since
-    the run began.
+    the run began. Without `probes`, a fault of links counts if it was applied and met a message.
+
+    `status.occurrences` is in the order of the planned times. A node that has stopped at a trigger is
+    released as soon as that fault is on, or is given up.
 
     A simulated run polls the nemesis thousands of times, but it has work only a few dozen times. So
     `next_wake` and the flags of `status` are cached, and recomputed when its state changes (`_refresh`).
@@ -357,7 +360,7 @@ class Nemesis:
             self._abandon(each, f"It could not begin: {type(error).__name__}: {error}.", now)
             return
         if injection.took_effect.links and not self._probes:
-            begun, ended = Evidence(actions_succeeded("begin")), Evidence(actions_succeeded("end"))
+            begun, ended = Evidence(links_were_used), Evidence(actions_succeeded("end"))
             injection = replace(injection, took_effect=begun, has_ended=ended)
         each.injection, each.phase = injection, Phase.BEGINNING
         self._say(each, "begin", now, nodes=list(injection.nodes), actions=actions)

@@ -139,6 +139,11 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     plan is `paced`, a real run goes on when clients are served again (`runner/pacing.py`). That delays its
     faults, and those that would then end after `limit` are left out.
 
+    The faults of a `dense` plan overlap and wait for rare effects, so some hide each other and some never
+    begin. Its run has to show only that some took effect, and it claims only those. A run that is
+    `safety_only` has settings or a load under which a slow machine may not keep up. So the system need not
+    serve, and no probes add to the load.
+
     A plan with `trials` runs those one after another, in place of the workload's load.
     """
 
@@ -150,6 +155,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     paced: bool | UnsetType = UNSET
     limit: Seconds | UnsetType = UNSET
     trials: tuple[Trial, ...] | UnsetType = UNSET
+    dense: bool | UnsetType = UNSET
+    safety_only: bool | UnsetType = UNSET
 
     def __post_init__(self) -> None:
         if self.trials and self.faults:

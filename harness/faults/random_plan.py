@@ -98,7 +98,8 @@ def draw_plan(
 
     `faults` are the kinds to use, under their own names or those of the mapping. `serves` tells whether the
     system claims to serve while only some members are up, `clock_bound` the drift that it tolerates, as a
-    share. Faults go round `roles` in an order that is drawn too, or else round all roles in their own order.
+    share. Faults go round `roles` in an order that is drawn too, or else round all roles from one
+    that the seed chooses.
 
     Raises:
         UsageError: the cluster is too small for a fault, or the time too short for two of each.
@@ -121,6 +122,8 @@ def draw_plan(
         rooms = [room for room in rooms if room.aim in roles]
         random.shuffle(rooms)
         lead = -(-len(rooms) // len(kinds))  # kinds begin far apart, so that together they soon hit all roles
+    else:  # a run has few occurrences of each fault, so consecutive seeds begin with consecutive roles
+        rooms = [*rooms[seed % len(rooms) :], *rooms[: seed % len(rooms)]]
     for slot in slots:
         # Each kind takes turns over the roles; where there is a leader, every other turn is for that.
         first = slot.members[0]

@@ -156,6 +156,7 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
         "effect": _cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
         "began": _seconds(began),
         "ended": _seconds(record.cleared),
+        **({} if record.took_effect else {"took_effect": False}),
     }
 
 

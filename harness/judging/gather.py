@@ -45,6 +45,8 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
     claims["strikes_messages"] = bool(spec.plan.trials)
+    claims["has_dense_faults"] = bool(spec.plan.dense)
+    claims["is_safety_only"] = bool(spec.plan.safety_only)
     claims["aimed_series"] = [
         fault.id
         for fault in spec.plan.faults

@@ -14,6 +14,8 @@ from itertools import chain
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import coverage_of
 from splitbrain.checkers.protocols.notes import load_notes
@@ -33,7 +35,7 @@ from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
-from ..spec.run_spec import is_quick, settled_at
+from ..spec.run_spec import RunSpec, is_quick, settled_at
 from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
 from ..verdict import Requirement, Verdict, conclude
@@ -42,11 +44,13 @@ from .context import context_of
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
+from .remarks.final_reads import unless_one_node_was_read
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
+from .remarks.not_tested import coverage_of_faults, exposure, leader_changes
 from .rules.exits import crashes
-from .rules.judgement import judge_facts
+from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
 from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
@@ -108,11 +112,7 @@ def judge(
     timeout = DEFAULT_TIMEOUT if timeout is None else timeout
     checked = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
-    results = [_with_logs(result, directory, outcome) for result in judgement.checks]
-    if outcome.ending is not None and can(resolved.system, FOREIGN):  # older runs keep their findings' IDs
-        results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
-    if spec.endpoints:
-        results = [parts.with_endpoints(result, history, spec.endpoints) for result in results]
+    results = _in_context(judgement, spec, outcome, history, directory)
     if edited:
         results = [_void(each, edited) for each in results]
     windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
@@ -129,7 +129,7 @@ def judge(
         violations,
         history,
         notes=notes,
-        faults=outcome.faults,
+        faults=judgement.facts.faults,
         crashes=outcome.crashes,
         mishaps=outcome.mishaps,
         size=other_size(spec, resolved.system),
@@ -164,8 +164,11 @@ def judge(
             if each.certificate is not None
         },
         measurements={**measurements, **_measured(resolved, recorded)},
-        sensitivity=_sensitivity(history, resolved, results, spec.seed),
+        # A search makes many dense runs, and this would be a third of their cost.
+        sensitivity=None if spec.plan.dense else _sensitivity(history, resolved, results, spec.seed),
         coverage={"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
+        | coverage_of_faults(judgement.facts, ())
+        | {"exposure": exposure(judgement.facts), "leader_changes": leader_changes(facts, recorded.notes)}
         | ({"crash_points": points} if points else {})
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
@@ -198,6 +201,21 @@ def judge_and_keep(directory: RunDirectory) -> Verdict:
             directory.write(verdict.certificates[check.checker], versioned(check.certificate))
     directory.write("verdict.json", verdict.to_json())
     return verdict
+
+
+def _in_context(
+    judgement: Judgement, spec: RunSpec, outcome: Outcome, history: History, directory: RunDirectory
+) -> list[CheckResult]:
+    """Return the results of the checks, with what only the run knows: its logs, nodes and faults."""
+    facts = judgement.facts
+    results = [_with_logs(result, directory, outcome) for result in judgement.checks]
+    if spec.mix is not UNSET:  # older runs keep their findings' IDs
+        results = [unless_one_node_was_read(facts, result) for result in results]
+    if outcome.ending is not None and can(facts.system, FOREIGN):  # as above
+        results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
+    if spec.endpoints:
+        results = [parts.with_endpoints(result, history, spec.endpoints) for result in results]
+    return results
 
 
 def _history(directory: RunDirectory, max_memory_mb: int | None) -> History:

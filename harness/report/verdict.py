@@ -233,8 +233,11 @@ def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) ->
         told += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
     gates = verdict.get("gates", ())
     passed = gates and all(each.get("held") for each in gates) and (verbose or verdict["valid"] is not False)
-    told += f". All {plural(len(gates), 'sanity check')} passed." if passed else "."
-    lines = wrap(told, width - len(GAP))
+    summary = f"All {plural(len(gates), 'sanity check')} passed." if passed else ""
+    if "faults" in context:
+        lines = _with_reach(f"{told}.", summary, verdict, width - len(GAP), verbose=verbose)
+    else:
+        lines = wrap(f"{told}. {summary}".strip(), width - len(GAP))
     checks = verdict.get("checks", ()) if verbose else ()
     names = max((len(str(check.get("checker"))) for check in checks), default=0)
     for check in checks:
@@ -245,6 +248,23 @@ def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) ->
             shorten(f"{GAP}{check.get('checker')!s:<{names}}  {outcome:<7}{method}{took}", width - len(GAP))
         )
     return lines
+
+
+def _with_reach(
+    told: str, summary: str, verdict: Mapping[str, Any], width: int, *, verbose: bool
+) -> list[str]:
+    """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
+    from .tested import exposure_in_words, fault_lines, not_tested_in_words  # noqa: PLC0415  only for runs
+
+    coverage, faults, left_out = verdict.get("coverage") or {}, verdict["context"]["faults"], ""
+    if verdict["valid"] is True and "exposure" in coverage:
+        told += f" {exposure_in_words(coverage['exposure'])}" if faults else ""
+        left_out = not_tested_in_words(coverage["not_tested"])
+    return [
+        *wrap(f"{told} {summary}".strip(), width),
+        *(fault_lines(faults, width) if verbose else ()),
+        *(wrap(left_out, width) if left_out else ()),
+    ]
 
 
 def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
 
-from splitbrain.systems.external import OWN_SOCKETS
+from splitbrain.systems.external import OWN_SOCKETS, External
+from splitbrain.systems.program import Program
 
 from .. import parts
 from ..backends.capabilities import (
     CONVERGES,
     LOCAL,
     NAMESPACES,
-    OWN_FILES,
     REMOTE,
     RUNNING_SYSTEM,
     any_can,
@@ -29,7 +29,7 @@ from ..backends.capabilities import (
 )
 from ..errors import UsageError
 from ..faults.base import capabilities_for
-from ..faults.kinds.process import PowerCut
+from ..faults.claims import needs_of
 from ..plugins import registry
 from ..plugins.local_files import files_beside
 from ..spec.members import read_settings
@@ -95,7 +95,9 @@ class SteppedNodes:
         resolved, spec = self.resolved, self.spec
         shipment = registry.shipped(resolved.system, spec.system)
         watch = (*resolved.leader_notes, *resolved.workload.awaited_notes)
-        return stepped(shipment, resolved.members(spec), spec.bugs, watch)
+        # A library or a program may have threads, and handlers for its exit, so it gets a Python of its own.
+        may_fork = not any(issubclass(node, External | Program) for node in resolved.classes.values())
+        return stepped(shipment, resolved.members(spec), spec.bugs, watch, may_fork=may_fork)
 
 
 def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[type[System], dict[str, Any]]:
@@ -150,10 +152,8 @@ def cluster_for(
     from ..backends.process_cluster import ProcessCluster  # noqa: PLC0415  as above
 
     needs = {*capabilities_for(spec.plan, resolved.faults), *more}
-    if can(resolved.system, OWN_FILES) and any(
-        isinstance(fault, PowerCut) for fault in resolved.faults.values()
-    ):
-        needs.add("disks")  # only our file system knows what a process has not synced
+    for entry in spec.plan.faults:
+        needs |= needs_of(resolved.faults[entry.fault].with_parameters(entry), resolved.system)
     if any_can(resolved.classes.values(), OWN_SOCKETS):
         needs.add(OWN_SOCKETS)
     source = source_of_launches(resolved, spec)

@@ -27,12 +27,12 @@ from ..backends.capabilities import (
     can,
     has,
     is_adapter,
-    is_always_available,
     usual_backend,
 )
 from ..backends.external_nodes import prepare_nodes
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable
+from ..faults.claims import default_faults, implied_weather, needs_of
 from ..faults.crash_points import aim_at_crash_points
 from ..faults.lookup import find_fault, roles_to_hit
 from ..faults.plan import Plan, read_plan, validate_plan
@@ -54,13 +54,7 @@ from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
-USUAL_FAULTS = ("move-shards", "partition", "kill", "pause")
-"""The default faults, as far as the system tolerates them and has enough nodes."""
-
-MAX_DEFAULT_FAULTS = 3
-"""The maximum number of default faults. Two occurrences of each fit into ten seconds."""
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
 DEFAULT_TIME_LIMIT = 30.0
 """The default duration of the fault phase, in seconds."""
@@ -87,10 +81,12 @@ class Prepared:
     """The faults as they were named. An aim, as in `kill@worker`, is only a list of targets in the plan."""
     repeats: str = ""
     """The run or replay file that it is a replay of."""
+    with_default_faults: RunOptions | None = None
+    """Its options with its seed, if they left the faults open. It can then be prepared with fewer."""
 
 
-def prepare(options: RunOptions) -> Prepared:
-    """Resolve names, sizes, seed and fault plan.
+def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
+    """Resolve names, sizes, seed and fault plan. No default fault needs a capability that is in `lacks`.
 
     Raises:
         UsageError: something that was asked for does not exist or does not fit together.
@@ -143,10 +139,12 @@ def prepare(options: RunOptions) -> Prepared:
     time_limit = _first(options.time_limit, defaults.get("time_limit"), DEFAULT_TIME_LIMIT)
     if options.plan is None:
         check_limits(spec, time_limit)
-    plan = _plan(options, system, bugs, spec, time_limit=time_limit)
+    plan = _plan(options, system, bugs, spec, time_limit=time_limit, lacks=lacks)
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
     prepared = prepare_again(with_mix(replace(spec, plan=plan)), options.require)
-    return dataclasses.replace(prepared, asked_faults=tuple(asked))
+    is_open = options.faults is None and options.plan is None and not bugs
+    seeded = dataclasses.replace(options, seed=seed) if is_open else None
+    return dataclasses.replace(prepared, asked_faults=tuple(asked), with_default_faults=seeded)
 
 
 def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
@@ -290,18 +288,24 @@ def _has_bug(system: str, name: str) -> bool:
         return False  # an unrelated installed system that fails to load
 
 
-def _faults(options: RunOptions, system: type[System], on: str, nodes: int) -> dict[str, Fault]:
-    """Return the requested faults, by location-independent reference.
+def _default_faults(
+    system: type[System], spec: RunSpec, seconds: float, lacks: Collection[str]
+) -> dict[str, Fault]:
+    """Return the faults of a run that names none, by location-independent reference."""
+    nodes = len(spec.members)
 
-    The default is those `USUAL_FAULTS` that the system tolerates or, if there are none, any that it
-    tolerates.
-    """
-    if options.faults is not None:
-        return _named(system, options.faults)
-    usual = [name for name in USUAL_FAULTS if name in system.tolerated()]
-    names = system.defaults.get("faults", usual[:MAX_DEFAULT_FAULTS] or system.tolerates)
-    found = _named(system, names, beside=system)
-    return {name: fault for name, fault in found.items() if _possible(fault, system, on, nodes)}
+    def possible(names: Sequence[str]) -> dict[str, Fault]:
+        found = _named(system, names, beside=system).items()
+        return {
+            name: fault
+            for name, fault in found
+            if _possible(fault, system, spec.on, nodes) and needs_of(fault, system).isdisjoint(lacks)
+        }
+
+    if "faults" in system.defaults:
+        return possible(system.defaults["faults"])
+    claimed = possible([*system.tolerated(), *implied_weather(system)])
+    return possible(default_faults(list(claimed), nodes=nodes, seconds=seconds, seed=spec.seed))
 
 
 def implied_faults(settings: Mapping[str, Any]) -> tuple[str, ...]:
@@ -315,7 +319,7 @@ def _named(system: type[System], names: Sequence[str], beside: type | None = Non
 
 
 def _possible(fault: Fault, system: type[System], on: str, nodes: int) -> bool:
-    if fault.minimum_nodes > nodes or not is_always_available(on, fault.asks):
+    if fault.minimum_nodes > nodes:
         return False
     try:
         check_usable(fault.name, fault, on, system)
@@ -330,7 +334,13 @@ def _usable(faults: Mapping[str, Fault], on: str, system: type[System]) -> None:
 
 
 def _plan(
-    options: RunOptions, system: type[System], bugs: Sequence[Bug], spec: RunSpec, *, time_limit: float
+    options: RunOptions,
+    system: type[System],
+    bugs: Sequence[Bug],
+    spec: RunSpec,
+    *,
+    time_limit: float,
+    lacks: Collection[str],
 ) -> Plan:
     """Read the plan that is asked for, or that of the bug, or draw one."""
     if options.plan is not None:
@@ -342,7 +352,10 @@ def _plan(
         if options.nodes is not None:
             _check_fits(plan, bugs[0], spec)
         return replace(plan, duration=_first(options.time_limit, plan.duration))
-    faults = _faults(options, system, spec.on, len(spec.members))
+    if options.faults is None:
+        faults = _default_faults(system, spec, time_limit, lacks)
+    else:
+        faults = _named(system, options.faults)
     faults |= _named(system, implied_faults(spec.settings))
     if not faults:
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)

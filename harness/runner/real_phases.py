@@ -33,7 +33,7 @@ from ..spec.ending import Ending
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer
-from .starvation import Starvation
+from .starvation import Holdups, Starvation
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -96,6 +96,7 @@ class RealRun:
         self._stopped = ""
         """Why nothing that remains of the run could change its verdict."""
         self._next_watch = 0
+        self._holdups = Holdups()
         self._forget_starvation()
 
     def drive(self) -> Ending:
@@ -126,6 +127,8 @@ class RealRun:
                 "final", partial(waiting.after_faults, since=self._now(), stay_up=stay_up, is_asking=False)
             )
         self._record(cut=self._ending.cut or self._stopped, moves=tuple(self._recorder.moves))
+        self._holdups.add_stall(phases.longest_stall)
+        self._record(busy=self._holdups.reason())
         return self._ending_so_far()
 
     # Facts.
@@ -145,6 +148,7 @@ class RealRun:
         """Let a busy moment excuse nothing that comes after the system has served again."""
         self._starvation = Starvation()
         self._starvation.include_hosts(self._phases.backend)
+        self._holdups.add_stall(self._phases.longest_stall)
         self._phases.longest_stall = 0
 
     def _measure_machine(self, now: int) -> None:

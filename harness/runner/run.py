@@ -1,4 +1,25 @@
-"""One run from beginning to verdict: deploy, drive, tear down, judge."""
+"""Carries out one run on real processes, from its beginning to its verdict.
+
+A run has *nodes*, the processes of the system under test, and *clients* that send them operations. A
+*generator* says which operations, and the *interpreter* hands them to the clients and writes each invocation
+and each completion into the *history*. Meanwhile the *nemesis* injects the faults of a *plan*. A *backend*
+starts the nodes and carries out what the clients and the nemesis ask for. Afterwards the *judge* reads the
+run's files, and has *checkers* compare the history with a *model* of correct behaviour.
+
+`prepare.py` has checked the options and drawn the plan. `execute` then takes these steps:
+
+1. Make the run's folder, and write down what is about to be run (`begin_record`).
+2. Start an agent on each host, which starts that host's nodes, and wait until all are up (`backend.open`).
+3. Send operations, and inject the plan's faults (`RealRun.drive`, which takes the next two steps too).
+4. End every fault, and wait until the system serves again.
+5. Send the workload's final operations, and read each key back.
+6. Stop the nodes, fetch their logs, and undo whatever a fault has left (`backend.close`).
+7. Write down how the run went (`finish`).
+8. Check the history, and store the verdict (`judge_and_keep`).
+
+Step 6 is taken whatever goes wrong before it. An interrupt ends step 3 early, and the run is still judged.
+A simulated run has the same parts, on a backend with virtual time (`simulation/simulate.py`).
+"""
 
 from __future__ import annotations
 
@@ -154,7 +175,13 @@ def _perform(
         )
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work
         nemesis = nemesis_for(
-            without_faults, resolved, backend, interpreter, faults.append, served=lambda: interpreter.ok
+            without_faults,
+            resolved,
+            backend,
+            interpreter,
+            faults.append,
+            served=lambda: interpreter.ok,
+            probes=not spec.plan.safety_only,
         )
         phases = Phases(
             backend,

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from pathlib import Path
 from statistics import median
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from splitbrain.systems.contract import SECOND
 
 from ..agent.load import Load, measure_load
-from ..judging.rules.thresholds import MAX_PRESSURE_PERCENT, MAX_STALL, MIN_SHARE_OF_A_CORE
+from ..judging.rules.thresholds import MAX_PRESSURE_PERCENT, MAX_SHARE_WAITING, MAX_STALL, MIN_SHARE_OF_A_CORE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -55,7 +56,7 @@ class Starvation:
     def reason(self, longest_stall: int = 0) -> str:
         """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
         if longest_stall > MAX_STALL:
-            return f"splitbrain itself did not run for {longest_stall / SECOND:.0f} s"
+            return _stalled(longest_stall)
         if shortage := _shortage(self._own_loads):
             return shortage
         for host, loads in self._host_loads.items():
@@ -64,6 +65,39 @@ class Starvation:
             if shortage := _shortage(loads):
                 return f"on the host {host}, {shortage}"
         return ""
+
+
+class Holdups:
+    """Tells how the controller was held up since this object was made. It costs the run nothing."""
+
+    def __init__(self) -> None:
+        self._before, self._longest_stall = _scheduled(), 0
+
+    def add_stall(self, nanoseconds: int) -> None:
+        """Take note of a time in which the controller's loop did not turn."""
+        self._longest_stall = max(self._longest_stall, nanoseconds)
+
+    def reason(self) -> str:
+        """Return how it was held up, or ""."""
+        if self._longest_stall > MAX_STALL:
+            return _stalled(self._longest_stall)
+        worked, waited = (now - before for now, before in zip(_scheduled(), self._before, strict=True))
+        if waited > max(SECOND, MAX_SHARE_WAITING * (worked + waited)):
+            return f"splitbrain waited for a core for {waited / (worked + waited):.0%} of its working time"
+        return ""
+
+
+def _scheduled() -> tuple[int, int]:
+    """Return the nanoseconds for which this thread has run, and has waited for a core, if Linux tells."""
+    try:
+        worked, waited, *_ = map(int, Path("/proc/thread-self/schedstat").read_bytes().split())
+    except (OSError, ValueError):
+        return 0, 0
+    return worked, waited
+
+
+def _stalled(nanoseconds: int) -> str:
+    return f"splitbrain itself did not run for {nanoseconds / SECOND:.0f} s"
 
 
 def _shortage(loads: Sequence[Load]) -> str:

@@ -20,6 +20,8 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Whether the run gave up waiting for the system to serve again."""
     starved: str = ""
     """How a machine was too busy while the run waited, if one was."""
+    busy: str = ""
+    """How this machine was too busy over the whole run, if it was. That excuses nothing, but may explain."""
     final: int | None = None
     """When the final operations began."""
     cut: str = ""

@@ -89,7 +89,11 @@ def read_settings(system: type[System], words: Iterable[str], sizes: str) -> dic
     Raises:
         UsageError: the setting is unknown, has the wrong type, or is rejected by the system.
     """
-    defaults = system.settings
+    # A setting that is only varied has its default in the code of a node or client.
+    defaults = {
+        **{name: values[0] for name, values in system.variations.items() if values},
+        **system.settings,
+    }
     settings: dict[str, Any] = {}
     for word in words:
         name, equals, text = word.partition("=")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.backends.base import Probe
+from splitbrain.backends.base import ClearLinks, Probe
 from splitbrain.faults.evidence import Observation, fast_again, links_silent, slower_than
 
 
@@ -41,3 +41,12 @@ def test_a_delay_is_judged_as_exactly_as_the_probe_was_timed(measured, delayed):
     seen = [Observation(stage, Probe("n1", "n2"), {"arrived": True, **measured}) for stage in ("on", "off")]
     assert slower_than(0.3)(seen) is delayed
     assert fast_again(0.3)(seen) is (None if delayed else True)
+
+
+@pytest.mark.parametrize(
+    ("counted", "seen"), [({"lines": 3}, True), ({"server_packets": 1}, True), ({"lines": 0}, None)]
+)
+def test_a_cut_that_is_too_short_for_a_probe_is_seen_by_the_messages_that_it_met(counted, seen):
+    lifted = Observation("end", ClearLinks("cut"), counted)
+    assert links_silent([probe(0.005, arrived=False), lifted]) is seen
+    assert links_silent([probe(0.005, arrived=True), lifted]) is False

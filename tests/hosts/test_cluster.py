@@ -12,7 +12,7 @@ import pytest
 
 from splitbrain.agent.leftovers import processes_of
 from splitbrain.backends.base import Kill, Pause, Probe, Restart, Resume
-from splitbrain.backends.events import HostLost
+from splitbrain.backends.events import Aborted, HostLost, NodeExited, NodeUp
 from splitbrain.backends.hosts.admin import clean
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import reach
@@ -63,10 +63,23 @@ def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_
 def test_a_host_that_is_lost_is_named_and_answers_for_what_was_asked_of_it(deploy, here, folder, agent_of):
     cluster = deploy(here(2))
     os.kill(agent_of(folder / "h2/splitbrain-run-test-h2"), signal.SIGKILL)
-    assert cluster.once(HostLost).nodes == ("n2",)
+    assert cluster.once(HostLost | Aborted).nodes == ("n2",)
     assert "h2" in cluster.attempt(Kill("n2")).error
     cluster.cluster.close()
     wait_until_clean(folder / "h2")
+
+
+def test_a_cause_outside_the_run_is_told_with_its_host(deploy, here):
+    cluster = deploy(here(2))
+    os.kill(cluster.once(NodeUp, node="n2").pid, signal.SIGKILL)
+    assert "memory may have run out on the host h2;" in cluster.once(NodeExited).error
+
+
+@pytest.mark.slow
+def test_hosts_that_give_up_on_a_stalled_controller_are_not_blamed(deploy, here, folder):
+    cluster = deploy(here(1))
+    wait_until_clean(folder / "h1")  # meanwhile nothing renews the lease
+    assert cluster.once(Aborted).why.startswith("splitbrain itself did not run for 1")
 
 
 @pytest.mark.slow

@@ -30,3 +30,21 @@ def test_each_host_is_judged_by_its_own_samples(monkeypatch, load, answered_afte
     meter.include_hosts(SimpleNamespace(measure_hosts=measure_hosts))
     meter.measure(0)
     assert meter.reason() == reason
+
+
+@pytest.mark.parametrize(
+    ("worked", "waited", "stall", "reason"),
+    [
+        (5, 5, 3, ""),
+        (0, 1, 0, ""),
+        (2, 8, 0, "splitbrain waited for a core for 80% of its working time"),
+        (2, 8, 4, "splitbrain itself did not run for 4 s"),
+    ],
+)
+def test_what_held_up_the_controller_is_named(monkeypatch, worked, waited, stall, reason):
+    readings = iter([(SECOND, SECOND), ((1 + worked) * SECOND, (1 + waited) * SECOND)])
+    monkeypatch.setattr(starvation, "_scheduled", lambda: next(readings))
+    holdups = starvation.Holdups()
+    holdups.add_stall(stall * SECOND)
+    holdups.add_stall(0)
+    assert holdups.reason() == reason

@@ -6,6 +6,7 @@ from splitbrain.backends.lives import KILL
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.conclusion.doubts import doubts_about
 from splitbrain.conclusion.tally import Tally, Undecided
+from splitbrain.judging.remarks.not_tested import coverage_of_faults
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
 from splitbrain.judging.rules.hits import misses
 from splitbrain.judging.rules.judgement import judge_facts
@@ -103,11 +104,10 @@ def test_what_no_fault_hit_and_no_client_asked_is_said():
         asked("n1 n2", 0, 30), changed=others, faults=[fault(), fault(7, 8, "d1", took_effect=False)]
     )
     assert verdict(story).remarks[1:] == [
-        "Not tested: no fault hit the roles d and w.",
-        "Not tested: no client asked n3 for anything at the end of the run.",
+        "Not tested: no client asked n3 for anything at the end of the run."
     ]
-    assert verdict(facts(SOUND, changed=[worker()])).remarks == ["Not tested: no fault hit the role w."]
-    assert verdict(facts(SOUND, changed=[worker()], faults=[])).remarks == []
+    assert coverage_of_faults(story, ())["not_tested"]["roles"] == {"kill": ["d", "w"]}
+    assert not coverage_of_faults(facts(SOUND, changed=[worker()], faults=[]), ())["not_tested"]["roles"]
 
 
 def test_kills_of_a_worker_that_was_still_starting_test_nothing():

@@ -37,7 +37,7 @@ def run(tmp_path_factory, conclusive):
 def test_a_standby_passes_and_what_was_not_tested_is_said(run):
     verdict = run("api2", "refuses", fault="stop", at_once=True)
     assert verdict["valid"] is True, verdict["reason"]
-    assert "Not tested: no fault hit the role worker." in verdict["remarks"]
+    assert verdict["coverage"]["not_tested"]["roles"] == {"stop": ["worker"]}
 
 
 @pytest.mark.parametrize(

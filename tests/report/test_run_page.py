@@ -95,8 +95,13 @@ def test_a_crash_is_told_with_its_time_and_fault_and_when_service_stopped(tmp_pa
     assert re.search(r'\[50\d{4},\d+,"down","crashed"\]', (tmp_path / "kv/latest/report.html").read_text())
 
 
-def test_a_valid_run_takes_twelve_lines_at_most_and_verbose_adds_its_measurements(run, capsys):
+def test_a_valid_run_takes_twelve_lines_besides_what_it_left_out_and_verbose_adds_more(run, capsys):
     assert main(["check", str(run)]) == 0
-    assert capsys.readouterr().out.count("\n") <= 12
+    lines = capsys.readouterr().out.splitlines()
+    (left_out,) = (line for line in lines if "Not tested" in line)
+    assert "the faults pause, power-cut and slow-disk" in left_out
+    assert len(lines) <= 12 + 1
     main(["check", str(run), "--verbose"])
-    assert "99th percentile" in capsys.readouterr().out
+    told = capsys.readouterr().out
+    assert "99th percentile" in told
+    assert len(re.findall(r"\d\.\d\d s to +\d\.\d\d s  kill: n1", told)) == 2

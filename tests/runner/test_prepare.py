@@ -52,20 +52,18 @@ def refusal(tmp_path, **more):
 
 
 def test_a_fault_that_the_backend_can_not_do_is_refused_with_where_it_can_be_done(tmp_path):
-    said = "The fault reorder is not available on local; use --on sim."
-    assert refusal(tmp_path, faults=("reorder",)) == said
     said = "The fault full-disk is not available on sim; use --on local or --on netns or --on ssh."
     assert refusal(tmp_path, faults=("full-disk",), on="sim") == said
-    assert prepare(options(tmp_path, faults=("reorder",), on="sim")).spec.plan.faults[0].fault == "reorder"
+    assert prepare(options(tmp_path, faults=("full-disk",))).spec.plan.fault_names == {"full-disk"}
 
 
 def test_a_plan_is_held_to_the_backend_too(tmp_path):
     path = tmp_path / "plan.json"
-    entry = {"id": "d", "fault": "reorder", "at": 1, "for": 1}
+    entry = {"id": "d", "fault": "full-disk", "at": 1, "for": 1}
     path.write_text(json.dumps({"version": 2, "seed": 1, "duration": 5, "faults": [entry]}))
     planned = {"plan": str(path), "time_limit": None}
-    assert "reorder is not available on netns; use --on sim" in refusal(tmp_path, **planned, on="netns")
-    assert prepare(options(tmp_path, **planned, on="sim")).spec.plan.faults
+    assert "full-disk is not available on sim; use --on local" in refusal(tmp_path, **planned, on="sim")
+    assert prepare(options(tmp_path, **planned, on="local")).spec.plan.faults
 
 
 def test_a_fault_that_the_system_knows_nothing_of_is_refused_before_time_is_found_too_short(tmp_path):
@@ -82,8 +80,7 @@ def test_faults_say_what_they_ask_of_a_backend():
         "strict-power-cut",
         "truncated-file",
     }
-    assert {name for name in able if "local" not in able[name]} == {"reorder"}
-    assert {name for name in able if "ssh" not in able[name]} == {"reorder"}
+    assert all({"local", "netns", "ssh"} <= {*backends} for backends in able.values())
 
 
 def test_drawn_clocks_keep_to_the_bound_of_the_system(tmp_path):
@@ -137,14 +134,15 @@ def planned(system, tmp_path, **more):
 
 
 def test_a_run_takes_the_usual_faults_only_as_far_as_the_system_tolerates_them(tmp_path):
-    assert planned("raft", tmp_path) == {"partition", "kill", "pause"}
-    assert planned(f"{__file__}:OnlyKills", tmp_path) == {"kill"}
+    assert planned("raft", tmp_path, time_limit=15) == {"partition", "kill", "pause"}
+    assert planned(f"{__file__}:OnlyKills", tmp_path, time_limit=15) == {"kill"}
 
 
 def test_a_system_that_tolerates_no_usual_fault_gets_those_that_it_does(tmp_path):
     reference = f"{__file__}:SlowDisks"
     assert planned(reference, tmp_path, on="sim") == {"slow-disk"}
-    assert planned(reference, tmp_path) == set(), "not every machine lets processes have it"
+    assert planned(reference, tmp_path) == {"slow-disk"}
+    assert not prepare(options(tmp_path, system=reference), lacks=["disks"]).spec.plan.faults
 
 
 def test_the_plan_of_a_bug_brings_the_conditions_that_expose_it(tmp_path):

@@ -40,8 +40,12 @@ def test_exploration_varies_all_settings_but_those_that_are_fixed():
     ("system", "word", "sentence"),
     [
         ("raft", "lease", "--setting takes NAME=VALUE, not 'lease'"),
-        ("raft", "read=lease", r"raft has no setting 'read' \(did you mean reads\?\); it has batch, "),
-        ("kv", "reads=lease", "kv has no setting 'reads'; it has none"),
+        (
+            "raft",
+            "read=lease",
+            r"raft has no setting 'read' \(did you mean reads\?\); it has attempt_timeout, batch, ",
+        ),
+        ("kv", "reads=lease", "kv has no setting 'reads'; it has attempt_timeout"),
         ("raft", "election=3", r"election takes a JSON list, such as \[0.4, 0.8\], not '3'"),
         ("raft", "batch=true", "batch takes a number"),
         ("raft", "heartbeat=1e999", "heartbeat takes a number"),

@@ -10,9 +10,9 @@ A host handles the links that begin or end at its nodes. Cuts and losses are app
 TCP retransmits lost packets. So a lossy link is a slow one, and messages in flight during a cut may arrive
 after it, just as in a partition of real machines.
 
-Some faults can't be applied to packets. Holding, duplicating and striking work on whole messages, not every
-host can delay packets, and packets of two nodes on one host look the same. If a run's faults need any of
-that, each node reaches its peers through proxies on its own host, as in a local cluster.
+Some faults can't be applied to packets. Holding, duplicating, reordering and striking work on whole messages,
+not every host can delay packets, and packets of two nodes on one host look the same. If a run's faults need
+any of that, each node reaches its peers through proxies on its own host, as in a local cluster.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ class RealLinks(Links):
         if LINK_CAPABILITIES.isdisjoint(needs):
             return
         if (
-            {"hold", "duplicate", "strike"}.intersection(needs)
+            {"hold", "duplicate", "reorder", "strike"}.intersection(needs)
             or len(self._alone) < len(self._addresses)
             or ("delay" in needs and not self._kernel_can_delay(needs))
         ):

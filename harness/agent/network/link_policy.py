@@ -2,7 +2,7 @@
 
 A line passes the stages of `LinkPolicy` in this order:
 
-    admitted -> cut? -> struck? -> loss? -> duplicate? -> delay + jitter -> rate -> hold? -> delivered
+    cut? -> struck? -> loss? -> duplicate? -> reorder? -> delay + jitter -> rate -> hold? -> delivered
 
 Everything before the delay is decided when the line arrives; rate and hold when it leaves. From
 this follow the rules that the faults rely on:
@@ -12,6 +12,8 @@ this follow the rules that the faults rely on:
 - Order on a link is kept, jitter or not: a protocol line travels inside a TCP stream, which
   reorders packets out of the receiver's sight. A line that draws a small jitter waits for those
   before it; a duplicate follows its original.
+- Only a reordered line leaves that order, and a duplicate if the policy has a `lateness`. Such a line is set
+  aside, and then joins the link again. It can reach a later incarnation of its receiver, as a datagram can.
 - The end of a fault is prompt: when a delay or a rate is lifted, waiting lines go by the new policy. A link
   that was throttled for ten seconds doesn't stay slow for a minute because of its backlog.
 - Policies are kept by fault. Together they cut if any cuts and hold if any holds, loss and
@@ -23,10 +25,12 @@ does not change what happens on another.
 
 from __future__ import annotations
 
+import heapq
+import itertools
+import math
 import random
 from collections import deque
 from dataclasses import dataclass, field
-from math import prod
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from splitbrain.systems.contract import SECOND
@@ -45,6 +49,9 @@ LINK_CAPABILITIES = frozenset({"cut", "hold", "loss", "duplicate", "delay", "reo
 MAX_QUEUED_BYTES = 64 * 1024 * 1024
 """Bytes that may wait on one link; a line that would exceed them is dropped."""
 
+LEAST_LATENESS, USUAL_LATENESS = 0.002, 0.05
+"""In seconds: the least by which a line is late, and the most if a policy doesn't say."""
+
 Sink: TypeAlias = "Callable[[bytes], None]"
 """Takes whole lines where they leave the link."""
 
@@ -55,8 +62,8 @@ class LinkPolicy:
 
     `cut` drops every line; `loss` and `duplicate` are probabilities per line; `delay` and `jitter`
     (uniform) are seconds; `rate` is bytes a second; `hold` keeps lines until it is lifted. `reorder` is
-    the probability that a line may overtake or be overtaken: only the simulator has that. `strikes`
-    loses single lines together with their connections.
+    the probability that a line is overtaken. It then comes up to `lateness` seconds late, and so does a
+    duplicate. `strikes` loses single lines together with their connections.
     """
 
     cut: bool = False
@@ -68,6 +75,7 @@ class LinkPolicy:
     rate: float | None = None
     reorder: float = 0.0
     strikes: Strikes | None = field(default=None, repr=False)  # stored traces hash the `repr` without it
+    lateness: float = field(default=0.0, repr=False)  # as above
 
     @classmethod
     def of(cls, fields: Mapping[str, Any]) -> LinkPolicy:
@@ -95,6 +103,14 @@ class LinkPolicy:
 NO_POLICY = LinkPolicy()
 
 
+def late_by(lateness: float, draw: float) -> int:
+    """Return the nanoseconds by which a line is late, log-uniformly for a `draw` between 0 and 1.
+
+    A stale answer does harm in the round after its own, and rounds last from milliseconds to seconds.
+    """
+    return round(LEAST_LATENESS * SECOND * math.pow(lateness / LEAST_LATENESS, draw))
+
+
 def combine(policies: Iterable[LinkPolicy]) -> LinkPolicy:
     """Return the one policy that acts like all of them together.
 
@@ -108,21 +124,19 @@ def combine(policies: Iterable[LinkPolicy]) -> LinkPolicy:
     return LinkPolicy(
         cut=any(policy.cut for policy in kept),
         hold=any(policy.hold for policy in kept),
-        loss=1.0 - prod(1.0 - policy.loss for policy in kept),
-        duplicate=1.0 - prod(1.0 - policy.duplicate for policy in kept),
+        loss=1.0 - math.prod(1.0 - policy.loss for policy in kept),
+        duplicate=1.0 - math.prod(1.0 - policy.duplicate for policy in kept),
         delay=sum(policy.delay for policy in kept),
         jitter=sum(policy.jitter for policy in kept),
         rate=min((policy.rate for policy in kept if policy.rate is not None), default=None),
-        reorder=1.0 - prod(1.0 - policy.reorder for policy in kept),
+        reorder=1.0 - math.prod(1.0 - policy.reorder for policy in kept),
         strikes=next((policy.strikes for policy in kept if policy.strikes), None),
+        lateness=max(policy.lateness for policy in kept),
     )
 
 
 class Counts(NamedTuple):
-    """Counters of lines on a link, by outcome. `lines` counts all that were admitted.
-
-    No line is ever reordered, since a link keeps its order.
-    """
+    """Counters of lines on a link, by outcome. `lines` counts all that were admitted."""
 
     lines: int = 0
     dropped: int = 0
@@ -152,16 +166,23 @@ class Link:
         self.policy = NO_POLICY
         self.plain = True
         self.strikers = Strikers()
-        self.lines = self.dropped = self.lost = self.duplicated = self.delayed = self.held = 0
+        self.lines = self.dropped = self.lost = 0
+        self.duplicated = self.delayed = self.held = self.reordered = 0
         self._policies: dict[str, LinkPolicy] = {}
         self._queue: deque[_Waiting] = deque()
+        self._late: list[tuple[int, int, Sink, bytes]] = []
+        """A heap of the lines that are set aside, by when they join the link again."""
+        self._numbers = itertools.count()
+        self._latest_sink: Sink | None = None
         self._bytes = 0
         self._free_at = 0
         self._random = random.Random(f"{seed}:{source}>{destination}")
 
     @property
     def counts(self) -> Counts:
-        return Counts(self.lines, self.dropped, self.lost, self.duplicated, self.delayed, self.held)
+        return Counts(
+            self.lines, self.dropped, self.lost, self.duplicated, self.delayed, self.held, self.reordered
+        )
 
     @property
     def waiting(self) -> int:
@@ -184,6 +205,8 @@ class Link:
     def _change(self, now: int) -> None:
         held_before = self.policy.hold
         self.policy = combine(self._policies.values())
+        if not (self.policy.reorder or self.policy.duplicate):
+            self._take_back(now, until=math.inf)
         if self.policy.cut:
             self._drop_waiting()
         latest = now + round((self.policy.delay + self.policy.jitter) * SECOND)
@@ -212,11 +235,31 @@ class Link:
         if policy.loss and self._random.random() < policy.loss:
             self.lost += 1
             return None
-        self._enqueue(sink, line, now)
+        self._latest_sink = sink
+        if policy.reorder and self._random.random() < policy.reorder:
+            self.reordered += 1
+            self._set_aside(sink, line, now)
+        else:
+            self._enqueue(sink, line, now)
         if policy.duplicate and self._random.random() < policy.duplicate:
             self.duplicated += 1
-            self._enqueue(sink, line, now)
+            (self._set_aside if policy.lateness else self._enqueue)(sink, line, now)
         return None
+
+    def _set_aside(self, sink: Sink, line: bytes, now: int) -> None:
+        back = now + late_by(self.policy.lateness or USUAL_LATENESS, self._random.random())
+        heapq.heappush(self._late, (back, next(self._numbers), sink, line))
+
+    def _take_back(self, now: int, until: float) -> None:
+        """Let the lines that were set aside until some time go on. A cut drops them only now."""
+        while self._late and self._late[0][0] <= until:
+            *_, sink, line = heapq.heappop(self._late)
+            if CLIENTS not in (self.source, self.destination):  # two nodes have one connection at a time
+                sink = self._latest_sink or sink
+            if self.policy.cut:
+                self.dropped += 1
+            else:
+                self._enqueue(sink, line, now)
 
     def _strike(self, line: bytes, now: int) -> Striker | None:
         link, is_reply = (self.source, self.destination), b'"in_reply_to"' in line
@@ -243,9 +286,10 @@ class Link:
 
     def due(self) -> int | None:
         """Return when the next line leaves, None while nothing waits or all of it is held."""
-        if not self._queue or self.policy.hold:
-            return None
-        return self._leaves(self._queue[0])
+        times = [back for back, *_ in self._late[:1]]
+        if self._queue and not self.policy.hold:
+            times.append(self._leaves(self._queue[0]))
+        return min(times, default=None)
 
     def _leaves(self, entry: _Waiting) -> int:
         """Return when the head of the queue has crossed: a throttled line takes its length over the rate."""
@@ -257,6 +301,7 @@ class Link:
     def take(self, now: int) -> list[tuple[Sink, bytes]]:
         """Remove and return what is due, in order; neighbours for the same sink are joined."""
         out: list[tuple[Sink, list[bytes]]] = []
+        self._take_back(now, until=now)
         queue = self._queue
         while queue and not self.policy.hold:
             entry = queue[0]

@@ -76,6 +76,8 @@ class ProxiedLinks(Links):
         elsewhere: Mapping[str, tuple[str, int]] | None = None,
     ) -> None:
         self._clock = clock
+        self._lines_before: dict[str, dict[Link, int]] = {}
+        """For each fault that is on, how many lines each of its links had carried when it began."""
         self._proxies = {
             (source, destination): Proxy(selector, Link(source, destination, seed), clock)
             for source in nodes
@@ -100,13 +102,15 @@ class ProxiedLinks(Links):
         for source, destination, policy in links:
             proxy = self._proxies[source, destination]
             proxy.link.lay(fault, LinkPolicy.of(policy), now)
+            self._lines_before.setdefault(fault, {})[proxy.link] = proxy.link.lines
             proxy.pump(now)
 
     def lift(self, fault: str) -> dict[str, Any]:
         now = self._clock()
         evidence = lift_all((proxy.link for proxy in self._proxies.values()), fault, now)
         self.pump(now)
-        return evidence
+        before = self._lines_before.pop(fault, {})
+        return evidence | {"lines": sum(link.lines - lines for link, lines in before.items())}
 
     def counts(self) -> dict[str, int]:
         return total(proxy.link for proxy in self._proxies.values())._asdict()

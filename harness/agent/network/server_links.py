@@ -12,6 +12,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..commands import UndoJournal
+from ..lacking import LackError
 from .delay import DelayedLink
 from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
 from .host_links import EVERYWHERE
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from ..event_loop import Loop
 
 NEEDS = "that needs root or sudo for any command, iptables and a kernel with NFQUEUE"
+NEED_THE_QUEUE = frozenset({"delay", "hold", "strike"})
 TCP_HEADER_WORDS = range(5, 16)
 
 
@@ -52,6 +54,7 @@ class ServerLinks(Links):
         """The name of each fault's counter. A fault's own id is the user's text."""
         self._firewall: Firewall | None = None
         self._queue: PacketQueue | None = None
+        self._is_queueing = False
         self._strikes: TcpStrikes | None = None
         self._tap: Tap | None = None
         self._delayed = {peer: DelayedLink() for peer in addresses}
@@ -69,15 +72,14 @@ class ServerLinks(Links):
         self._firewall = find_firewall(self._name, self._journal)
         self._firewall.on_loss = self._lapses.lost
         try:
-            if {"delay", "hold", "strike"}.intersection(needs):
+            if NEED_THE_QUEUE.intersection(needs):
                 self._queue = PacketQueue(self._name, self._journal, self._loop.selector, self._queued)
                 self._queue.firewall.on_loss = self._lapses.lost
             if "strike" in needs:
                 self._strikes = TcpStrikes(self._node)
         except OSError as error:
-            raise OSError(
-                f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): {NEEDS}."
-            ) from None
+            why = f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): {NEEDS}."
+            raise LackError(why, NEED_THE_QUEUE) from None
 
     def open_tap(self, tell: Callable[[dict[str, Any]], None]) -> None:
         """Show the controller all that is said to our node, and its replies. Raises OSError if it can't."""
@@ -173,7 +175,10 @@ class ServerLinks(Links):
         if self._queue is not None:
             for peer, link in self._delayed.items():
                 link.policy = self._policy((peer, self._node))
-            self._queue.firewall.replace(list(self._rules(self._queueing)))
+            rules = list(self._rules(self._queueing))
+            was_queueing, self._is_queueing = self._is_queueing, any(rule.action == "queue" for rule in rules)
+            if was_queueing or self._is_queueing:  # or it would only hold up a cut
+                self._queue.firewall.replace(rules)
 
     def _rules(self, of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]]) -> Iterator[Rule]:
         """Yield the rules of all links. `of_link` gets a link, and a rule that matches its packets."""

@@ -16,7 +16,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...agent.load import Load
 from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
-from ..events import HostClock, HostLost
+from ..events import Aborted, HostClock, HostLost
 from ..parts import Placement
 from .clocks import Answer, read_answer, whole_run
 from .failures import no_response, refuse
@@ -48,7 +48,11 @@ NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "m
 
 
 class Hosts(Placement):
-    """Hosts to which the nodes are assigned round-robin. `run` identifies the cluster there."""
+    """Hosts to which the nodes are assigned round-robin. `run` identifies the cluster there.
+
+    An agent runs its nodes only while its lease is renewed. So when a host has been silent for longer than
+    the lease, and counts as lost, it has stopped its nodes and undone its faults by itself.
+    """
 
     def __init__(
         self, nodes: Sequence[str], hosts: Sequence[Host], run: str, patience: float = STEP_SECONDS
@@ -63,6 +67,8 @@ class Hosts(Placement):
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         self._deploying: set[str] = set()
         self._renewed = 0
+        self._last_stall = (0, 0)
+        """When the renewals were last held up for too long, and for how long."""
         self._measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
     def place_for(self, node: str) -> tuple[str, str]:
@@ -132,9 +138,15 @@ class Hosts(Placement):
 
     def _renew(self, now: int) -> None:
         """Renew the leases. Each renewal also reads the host's clock."""
+        self._note_stall(now)
         self._renewed = now
         for pipe in self.agents.values():
             pipe.write({"lease": {"sent": now}})
+
+    def _note_stall(self, now: int) -> None:
+        # A host's last answer is older than the last renewal, by up to the time between two of them.
+        if self._renewed and now - self._renewed > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
+            self._last_stall = (now, now - self._renewed)
 
     def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None:
         self._measured = measured
@@ -189,6 +201,14 @@ class Hosts(Placement):
             return
         nodes = tuple(self.nodes_of(host))
         why = why or self._remotes[host].last_words() or "its agent exited"
+        self._note_stall(now := self.cluster.clock())
+        ended, stall = self._last_stall
+        if stall and now < ended + stretched(HOST_TIMEOUT_NS):
+            sentence = (
+                f"splitbrain itself did not run for {stall / SECOND:.0f} s, as if it had been suspended. "
+                "The hosts heard nothing from it, and so have stopped their nodes."
+            )
+            self.cluster.events.append(Aborted(sentence))
         self.cluster.events.append(HostLost(host, nodes, why))
         self.cluster.listening.update(dict.fromkeys(nodes))
         self.cluster.orders.lost(host)

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.library.connections import HEADER
 
-from ...support.random_streams import below
+from ...agent.network.link_policy import late_by
+from ...support.random_streams import below, fraction
 from ..base import CLIENTS, LinkPolicy
 from .adversary import Interceptor, Message
 from .json_copy import json_copy
@@ -183,9 +184,14 @@ class Network:
             extra += start + took - now
         if policy.reorder and lane.chance(POLICY_REORDER) < policy.reorder:
             counters["reordered"] += 1
-            extra += below(lane.key ^ 5, lane.count, 50_000_000)
+            extra += _late(policy, lane.key ^ 5, lane.count, 50_000_000)
         arrivals = tuple(at + extra for at in arrivals)
         if policy.duplicate and arrivals and lane.chance(POLICY_DUPLICATE) < policy.duplicate:
             counters["duplicated"] += 1
-            arrivals = (*arrivals, arrivals[0] + below(lane.key ^ 7, lane.count, 20_000_000))
+            arrivals = (*arrivals, arrivals[0] + _late(policy, lane.key ^ 7, lane.count, 20_000_000))
         return arrivals
+
+
+def _late(policy: LinkPolicy, key: int, ordinal: int, usual: int) -> int:
+    """Return the nanoseconds by which a message is late: as the policy says, or else up to `usual`."""
+    return late_by(policy.lateness, fraction(key, ordinal)) if policy.lateness else below(key, ordinal, usual)

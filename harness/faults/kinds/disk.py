@@ -37,6 +37,7 @@ class SlowDisk(Fault):
     name = "slow-disk"
     summary = "slow down each sync (delay, seconds)"
     asks = ("disks",)
+    implied_by = "pause"
     delay: Annotated[float, Meta(gt=0)] = 0.05
     """About a heartbeat."""
 

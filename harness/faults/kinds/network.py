@@ -103,6 +103,7 @@ class Slow(LinkFault):
     name = "slow"
     summary = "delay messages: delay and jitter in seconds, rate in bytes a second"
     asks = ("delay",)
+    implied_by = "partition"
     delay: Annotated[float, Meta(gt=0)] = 0.1
     """Longer than a heartbeat, shorter than an election."""
     jitter: Seconds = 0.0
@@ -126,6 +127,7 @@ class Lossy(LinkFault):
     name = "lossy"
     summary = "drop each message with a probability (loss)"
     asks = ("loss",)
+    implied_by = "partition"
     loss: Probability = 0.2
 
     def policy(self) -> LinkPolicy:
@@ -144,6 +146,8 @@ class _Tolerable(LinkFault):
     """
 
     probability: Probability = 0.3
+    lateness: Annotated[float, Meta(ge=0, le=60)] = 0.0
+    """The most seconds by which such a line comes late. By default that is some milliseconds."""
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw a probability; every link is hit."""
@@ -160,14 +164,11 @@ class Duplicate(_Tolerable):
     counter = COUNTERS["duplicate"]
 
     def policy(self) -> LinkPolicy:
-        return LinkPolicy(duplicate=self.probability)
+        return LinkPolicy(duplicate=self.probability, lateness=self.lateness)
 
 
 class Reorder(_Tolerable):
-    """Let each line on the links overtake, or be overtaken, with probability `probability`.
-
-    Between real processes a link is a TCP stream, which keeps its order whatever the network does.
-    """
+    """Let each line on the links be overtaken by later ones with probability `probability`."""
 
     name = "reorder"
     summary = "reorder messages, each with a probability"
@@ -175,4 +176,4 @@ class Reorder(_Tolerable):
     counter = COUNTERS["reorder"]
 
     def policy(self) -> LinkPolicy:
-        return LinkPolicy(reorder=self.probability)
+        return LinkPolicy(reorder=self.probability, lateness=self.lateness)

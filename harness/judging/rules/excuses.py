@@ -1,4 +1,4 @@
-"""An excuse belongs to one fault, and ends when the node has served again.
+"""Decides when a node may exit or refuse requests without that being a violation.
 
 A server may stop, or refuse to serve, when its disk is full, failing or damaged, or when it was removed from
 its cluster. Once it has gone back to work, it has accepted what it found, and a later failure is its own.

@@ -62,6 +62,10 @@ class Facts:
     """Nodes that have to answer a final read, whatever they did before."""
     strikes_messages: bool = False
     """Whether each fault was aimed at a message of its node, which shows that the node was at work."""
+    has_dense_faults: bool = False
+    """Whether the plan is `dense`, so that not each of its faults has to show its effect."""
+    is_safety_only: bool = False
+    """Whether the plan says that the system need not serve."""
     aimed_series: Collection[str] = ()
     """The ids of the plan's series of strikes that name their crash point."""
     errors: Sequence[str] = ()
@@ -72,7 +76,7 @@ class Facts:
     @property
     def claims_to_serve(self) -> bool:
         """Whether silence says anything about the system."""
-        return claims_to_serve(self.system)
+        return claims_to_serve(self.system) and not self.is_safety_only
 
     @property
     def has_load_command(self) -> bool:

@@ -1,4 +1,4 @@
-"""A fault counts only if it hit something that was working, and what no fault hit is said."""
+"""A fault counts only if it hit something that was working."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from .thresholds import SETTLE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+    from splitbrain.systems.contract import Member
 
     from ...backends.lives import NodeRecord
     from ...faults.occurrence import FaultRecord
@@ -49,35 +51,33 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
 
 
 def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
-    """Name unseen processes, the roles that no fault hit, and the nodes that were not seen to serve."""
+    """Name unseen processes, and the nodes that were not seen to serve."""
     if not facts.nodes:
         return
+    if facts.is_safety_only:
+        yield "Not tested: whether the system keeps serving, since this plan is only for safety."
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
         yield (
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "
             "root, outside containers."
         )
-    finished = {name for name, node in facts.nodes.items() if node.has_finished}
-    members = [member for member in facts.members if member.name not in finished]
-    hit = _nodes_hit(facts)
-    if facts.has_load_command:  # its node is no part of the system
-        members = [member for member in members if member.name not in facts.tracks.get(LOAD, ())]
-    spared = {member.role for member in members} - {member.role for member in members if member.name in hit}
-    if hit and spared:
-        roles = "roles" if len(spared) > 1 else "role"
-        yield f"Not tested: no fault hit the {roles} {listed(sorted(spared))}."
     if not facts.claims_to_serve or facts.after_faults is None or not facts.attempts.all.last_served():
         return
-    tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members)}
+    tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}
     if unasked := [node for node, track in tracks.items() if not track.invoked_during(*facts.after_faults)]:
         yield f"Not tested: no client asked {listed(unasked)} for anything at the end of the run."
     if standbys := [node for node, track in tracks.items() if track and not track.last_served()]:
         yield f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
 
 
-def _nodes_hit(facts: Facts) -> set[str]:
-    missed, hit = misses(facts), set[str]()
-    for fault in facts.faults:
-        if fault.took_effect and fault.id not in missed:
-            hit.update(fault.nodes or (end for link in fault.impaired for end in link))
-    return hit
+def members_at_work(facts: Facts) -> list[Member]:
+    """Return the members but for those that have finished their job, and the node of a load command."""
+    others = {name for name, node in facts.nodes.items() if node.has_finished}
+    others.update(facts.tracks.get(LOAD, ()) if facts.has_load_command else ())
+    return [member for member in facts.members if member.name not in others]
+
+
+def effective_faults(facts: Facts) -> list[FaultRecord]:
+    """Return the faults that were seen to take effect, on something that was working."""
+    missed = misses(facts)
+    return [fault for fault in facts.faults if fault.took_effect and fault.id not in missed]

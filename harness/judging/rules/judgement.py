@@ -41,6 +41,8 @@ class Judgement:
     checks: list[CheckResult]
     gates: list[Gate]
     remarks: list[str]
+    facts: Facts
+    """With the effects that only a running system's clients could see."""
 
 
 def judge_facts(
@@ -80,12 +82,18 @@ def judge_facts(
     if facts.is_running_system:
         remarks += parts.running_rules.remarks_on_limits(facts, checks, gates)
     if not any(check.valid is False for check in checks):
-        remarks += remarks_on_what_was_not_tested(facts)
+        remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
     if holds and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_gaps(gates)
-    return Judgement(checks, gates, remarks)
+    return Judgement(checks, gates, remarks, facts)
+
+
+def _remarks_on_the_machine(facts: Facts, gates: Sequence[Gate]) -> list[str]:
+    if facts.ending is None or not facts.ending.busy or all(gate.held for gate in gates):
+        return []
+    return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
 
 
 def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:

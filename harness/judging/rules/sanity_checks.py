@@ -9,6 +9,9 @@ waits. Each fault must overlap some operation, and one of at least a second must
 all faults of one kind together, if they total a second. A kind is excused only if so few operations were
 counted that it may be missing by chance, and never if none was counted. A run has many faults, so a single
 one is allowed more bad luck than all of its kind together.
+
+The faults of a dense plan hide each other, and wait for effects that may not come. So they count as one:
+some must have taken effect, and the run claims only those.
 """
 
 from __future__ import annotations
@@ -25,7 +28,7 @@ from ...verdict import Gate
 from .attempts import FOREVER, Track, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
-from .hits import misses
+from .hits import effective_faults, misses
 from .service import calm_spans
 from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
 
@@ -44,20 +47,23 @@ REMARKS_SHOWN = 3
 def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list[Gate]:
     """Return the sanity checks that every run has. `notes` has each node's notes."""
     functions = {f: facts.attempts.by_function[f] for f in facts.functions}
-    availability = Availability(facts)
+    is_dense = facts.has_dense_faults
     return [
         _completed(facts, functions),
         _overlapped(facts.attempts.all),
         _moved(notes, facts.system),
-        _took_effect(facts),
+        _some_took_effect(facts) if is_dense else _took_effect(facts),
         _ended(facts.faults),
-        _fired(facts.faults, facts.aimed_series),
-        _attempted(facts.faults, functions),
-        availability.during_faults(),
-        availability.after_faults(),
-        availability.while_healthy(),
-        _sound(facts.faults, facts.errors),
+        _fired([each for each in facts.faults if each.began or not is_dense], facts.aimed_series),
+        _attempted(_windows(facts.faults, as_one=is_dense), functions),
+        *(() if facts.is_safety_only else _served(Availability(facts))),
+        # Among dense faults, a request to change the members may find no leader.
+        _sound([each for each in facts.faults if each.took_effect or not is_dense], facts.errors),
     ]
+
+
+def _served(availability: Availability) -> list[Gate]:
+    return [availability.during_faults(), availability.after_faults(), availability.while_healthy()]
 
 
 def _completed(facts: Facts, functions: Mapping[str, Track]) -> Gate:
@@ -128,6 +134,13 @@ def _took_effect(facts: Facts) -> Gate:
     return gate_with("faults-took-effect", counts, missing)
 
 
+def _some_took_effect(facts: Facts) -> Gate:
+    effective = effective_faults(facts)
+    # After a lapse nobody knows when a fault was on.
+    missing = {fault.id: _why_not(facts, fault) for fault in facts.faults if fault.lapsed or not effective}
+    return gate_with("faults-took-effect", {"took effect": len(effective), "of": len(facts.faults)}, missing)
+
+
 def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
     """Name the occurrences that had no effect, while others of their kind had one."""
     observed: dict[str, Any] = next(
@@ -180,11 +193,10 @@ def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Ga
     return gate_with(name, {word: total - len(missing), "of": total}, missing)
 
 
-def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Track]) -> Gate:
+def _attempted(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[str, Track]) -> Gate:
     missing: dict[str, list[str]] = {}
     windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
     untried: dict[str, set[str]] = {}
-    asked = _windows(records)
     for (name, fault), (start, end) in asked.items():
         windows[fault].append((start, end))
         counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
@@ -205,15 +217,19 @@ def _attempted(records: Sequence[FaultRecord], kinds: Mapping[str, Track]) -> Ga
     return with_gaps(gate, untried)
 
 
-def _windows(records: Sequence[FaultRecord]) -> dict[tuple[str, str], tuple[int, int]]:
-    """Return when each fault was on, by id and kind. A series is one window: its strikes are too short."""
+def _windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
+    """Return when each fault was on, by id and kind. A series is one window: its strikes are too short.
+
+    A node that was taken down is missed until it is back, which may be long after its restart has begun.
+    """
     windows: dict[tuple[str, str], tuple[int, int]] = {}
     for record in records:
         if record.began is None or record.ended is None:
             continue
-        key = record.series or record.id, record.fault
-        start = windows[key][0] if key in windows else record.began
-        windows[key] = start, (record.cleared if record.series else None) or record.ended
+        key = ("the faults", "all faults") if as_one else (record.series or record.id, record.fault)
+        end = (record.cleared if record.series or record.silent else None) or record.ended
+        start, last_end = windows.get(key, (record.began, end))
+        windows[key] = min(start, record.began), max(end, last_end)
     return windows
 
 

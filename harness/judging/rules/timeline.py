@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from ...faults.claims import implied_weather
 from ...faults.occurrence import FaultRecord
 from ...spec.reach import Reach
 from .healthy_spans import Serving
@@ -102,10 +103,11 @@ def stretches(
     for record in records:
         times.update(t for t in (record.began, record.ended, record.cleared) if t is not None and t < end)
     serving = Serving(members, system)
-    result = []
+    result, for_safety_only = [], implied_weather(system)
     for start, stop in pairwise(sorted(times)):
         on = _active(records, start)
         claimed = bool(serving.sets(disturbed_by(on, start), certain=False))
+        claimed &= all(record.fault not in for_safety_only for record in on)
         result.append(Stretch(start, stop, frozenset(record.id for record in on), claimed))
     return result
 

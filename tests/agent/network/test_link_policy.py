@@ -265,3 +265,36 @@ def test_the_counters_of_links_add_up():
         "held": 0,
         "reordered": 0,
     }
+
+
+def test_reordered_lines_are_overtaken_and_arrive_within_their_lateness():
+    receiver = Receiver()
+    receiver.link.lay("reorder", LinkPolicy(reorder=0.5, lateness=2.0), 0)
+    receiver.send(*numbered(100))
+    on_time = len(receiver.arrived)
+    assert on_time == 100 - receiver.link.reordered < 100
+    receiver.pump(100 * MILLISECOND)
+    assert on_time < len(receiver.arrived) < 100
+    receiver.pump(2 * SECOND)
+    assert sorted(receiver.arrived, key=int) == numbered(100) != receiver.arrived
+
+
+def test_a_late_duplicate_reaches_the_next_incarnation_of_its_receiver():
+    before, after = Receiver(), Receiver()
+    after.link = before.link
+    before.link.lay("duplicate", LinkPolicy(duplicate=1.0, lateness=1.0), 0)
+    before.send(b"vote")
+    after.send(b"hello")
+    after.pump(SECOND)
+    assert (before.arrived, sorted(after.arrived)) == ([b"vote"], [b"hello", b"hello", b"vote"])
+
+
+@pytest.mark.parametrize(("is_cut", "arrived"), [(False, [b"late"]), (True, [])])
+def test_late_lines_go_on_when_their_fault_ends_unless_the_link_is_cut(is_cut, arrived):
+    receiver = Receiver()
+    receiver.link.lay("reorder", LinkPolicy(reorder=1.0, lateness=9.0), 0)
+    receiver.send(b"late")
+    receiver.link.lay("cut", LinkPolicy(cut=is_cut), 0)
+    receiver.link.lift("reorder", 0)
+    receiver.pump(0)
+    assert (receiver.arrived, receiver.link.due()) == (arrived, None)

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.cluster
 @pytest.mark.parametrize(
     ("number", "who"),
     [
-        (signal.SIGKILL, "the machine may be out of memory; free some, or run fewer nodes"),
+        (signal.SIGKILL, "memory may have run out on this machine; free some, or run fewer nodes"),
         (signal.SIGTERM, "it came from another process on this machine"),
     ],
 )

@@ -25,7 +25,7 @@ def test_a_one_way_cut_blocks_one_way_and_heals(pair):
     assert pair.do(SetLinks("cut", {("n1", "n2"): LinkPolicy(cut=True)})) == {"links": 1}
     assert is_blocked(pair)
     assert arrives(pair, "n2", "n1")
-    assert pair.do(ClearLinks("cut")) == {"links": 1}
+    assert pair.do(ClearLinks("cut")) == {"links": 1, "lines": 1}
     assert arrives(pair)
 
 
@@ -49,6 +49,14 @@ def test_a_held_link_delivers_everything_in_order_after_it_heals(pair):
     pair.do(ClearLinks("hold"))
     pair.settle(lambda: len(pair.heard("n2", "n1")) >= 50)
     assert pair.heard("n2", "n1") == list(range(50))
+
+
+def test_reordered_messages_all_arrive_but_out_of_order(pair):
+    pair.do(SetLinks("reorder", {("n1", "n2"): LinkPolicy(reorder=0.5)}))
+    pair.request("n1", type="say", to="n2", count=50)
+    pair.settle(lambda: len(pair.heard("n2", "n1")) >= 50)
+    assert sorted(pair.heard("n2", "n1")) == list(range(50)) != pair.heard("n2", "n1")
+    assert pair.counters()["reordered"]
 
 
 def test_a_delay_is_what_a_probe_measures(pair):
@@ -95,7 +103,7 @@ def test_faults_that_overlap_on_a_link_end_one_by_one(pair):
     pair.do(ClearLinks("second"))
     assert arrives(pair)
     assert arrives(pair, "n2", "n1")
-    assert pair.do(ClearLinks("second")) == {"links": 0}
+    assert pair.do(ClearLinks("second")) == {"links": 0, "lines": 0}
 
 
 def test_cutting_node_links_leaves_clients_alone(pair):
@@ -107,7 +115,7 @@ def test_a_request_to_a_node_that_is_cut_from_clients_has_no_effect(pair):
     pair.do(SetLinks("cut", {(CLIENTS, "n1"): LinkPolicy(cut=True)}))
     assert is_blocked(pair, CLIENTS, "n1")
     pair.cluster.send("c2", "n1", {"type": "write", "value": "cut off", "msg_id": 1})
-    assert pair.do(ClearLinks("cut")) == {"links": 1}
+    assert pair.do(ClearLinks("cut")) == {"links": 1, "lines": 0}
     assert arrives(pair, CLIENTS, "n1")
     assert "cut off" not in pair.request("n1", client="c2", type="read")["values"]
 
@@ -117,7 +125,7 @@ def test_a_held_reply_reaches_its_client_after_the_heal(pair):
     pair.cluster.send("c2", "n1", {"type": "write", "value": 1, "msg_id": 1})
     pair.settle(lambda: pair.counters()["held"] >= 1)
     assert not [event for event in pair.events if isinstance(event, ClientMessage)]
-    assert pair.do(ClearLinks("hold")) == {"links": 2}
+    assert pair.do(ClearLinks("hold")) == {"links": 2, "lines": 0}
     pair.once(ClientMessage, client="c2")
     assert arrives(pair, "n1", CLIENTS)
 

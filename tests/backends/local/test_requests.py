@@ -6,15 +6,12 @@ import pytest
 
 from splitbrain.backends.base import (
     Kill,
-    LinkCounters,
-    LinkPolicy,
     Pause,
     Request,
     Restart,
     Resume,
     SetClock,
     SetDisk,
-    SetLinks,
 )
 from splitbrain.backends.events import ClientDisconnected, ClientMessage, ClientUnreachable
 from splitbrain.plugins.registry import Shipment
@@ -64,12 +61,3 @@ def test_a_request_that_a_stopped_node_leaves_lying_is_given_up_and_its_late_ans
 @pytest.mark.parametrize("action", [SetClock("n1", rate=1.1), SetDisk("n1", lose_syncs=True)])
 def test_an_action_fails_if_its_capability_was_not_requested(deploy, action):
     assert "the host's" in deploy(1, watch=()).attempt(action).error
-
-
-def test_links_between_processes_keep_their_order(deploy):
-    done = deploy(2, watch=()).attempt(SetLinks("f", {("n1", "n2"): LinkPolicy(reorder=0.5)}))
-    assert done.error.endswith("use --on sim.")
-
-
-def test_no_line_between_real_processes_is_ever_reordered(deploy):
-    assert deploy(2, watch=()).do(LinkCounters())["reordered"] == 0

@@ -1,0 +1,67 @@
+"""Which faults a system claims to survive, which follow from those, and which of them a default run has.
+
+A system that is safe when all messages of a link are lost must be safe when some are lost or late, and one
+that is safe when a process stalls must be safe when its disk does. It has not promised to serve meanwhile.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING
+
+from ..backends.capabilities import OWN_FILES, can
+from .kinds.disk import SlowDisk
+from .kinds.network import Lossy, Slow
+from .kinds.process import Blackout, PowerCut
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from splitbrain.systems.system import System
+
+    from .base import Fault
+
+WEATHER = {fault.name: fault.implied_by for fault in (Lossy, Slow, SlowDisk)}
+"""The faults that a search keeps on for long on all nodes, each with the fault that implies it."""
+
+USUAL_FAULTS = ("move-shards", "partition", "kill", "pause")
+"""Each default run has these, as far as the system tolerates them and has enough nodes."""
+MAX_USUAL_FAULTS = 3
+"""Two occurrences of each of them fit into ten seconds."""
+SECONDS_FOR_MORE = 20.0
+"""A run of this length has room for two more faults."""
+
+
+def implied_weather(system: type[System]) -> list[str]:
+    """Return the faults that a system is tested under for safety alone, since it tolerates harsher ones."""
+    claimed = system.tolerated()
+    return [name for name, harsher in WEATHER.items() if harsher in claimed and name not in claimed]
+
+
+def default_faults(possible: Sequence[str], *, nodes: int, seconds: float, seed: int) -> list[str]:
+    """Choose the faults of a run among those that are claimed and possible.
+
+    Besides the usual ones, a run of some length has a power cut of all nodes at once: nothing else shows that
+    a replicated store doesn't sync. It also has one of the others, so that over the seeds each is used.
+    """
+    chosen = [name for name in USUAL_FAULTS if name in possible][:MAX_USUAL_FAULTS]
+    if not chosen:
+        return list(possible)
+    if seconds >= SECONDS_FOR_MORE:
+        if PowerCut.name in possible:
+            chosen.append(Blackout.name if nodes > 1 else PowerCut.name)
+        if others := [name for name in possible if name not in chosen]:
+            chosen.append(Random(f"faults/{seed}").choice(others))
+    return chosen
+
+
+def needs_of(fault: Fault, system: type[System]) -> set[str]:
+    """Return the capabilities that a fault needs on a system's hosts."""
+    # Only our file system knows what a process has not synced.
+    loses_files = isinstance(fault, PowerCut) and can(system, OWN_FILES)
+    return {*fault.capabilities(), *(["disks"] if loses_files else [])}
+
+
+def left_out_in_words(faults: Collection[str], why: str) -> str:
+    """Say that a test goes on without some of its default faults."""
+    return f"Going on without {' and '.join(sorted(faults))}. {why}"

@@ -1,0 +1,33 @@
+"""Words a set's missing elements by the nodes that were read, which a checker of the history doesn't know."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.workloads.report import counted, some_of
+from splitbrain.checkers.workloads.sets import LOST, MISSING
+
+if TYPE_CHECKING:
+    from splitbrain.checkers.result import CheckResult
+
+    from ..rules.facts import Facts
+
+
+def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
+    """Call elements missing on a node, and not lost, if only one of several nodes answered a final read."""
+    read = {attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"}
+    if len(read) != 1 or len(facts.system.served_by(facts.members)) == 1:
+        return result
+    (node,), reason, violations = read, result.reason, []
+    for violation in result.violations:
+        if violation.kind != LOST or not (elements := violation.evidence.get("lost")):
+            violations.append(violation)
+            continue
+        summary = (
+            f"The set is missing {counted(len(elements), 'element')} on a node: at the end, {node} lacks "
+            f"{some_of(elements)}. No other node answered a final read, so they may not be lost."
+        )
+        violations.append(replace(violation, kind=MISSING, summary=summary))
+        reason = reason.replace(violation.summary, summary)
+    return replace(result, reason=reason, violations=violations) if violations else result

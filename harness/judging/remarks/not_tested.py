@@ -1,0 +1,89 @@
+"""Accounts for what a run has tested, and for what it has left out. A pass claims no more than that."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Any
+
+from ... import parts
+from ...backends.capabilities import is_adapter
+from ...faults.kinds.process import Blackout, PowerCut, StrictPowerCut
+from ...plugins import registry
+from ..rules.attempts import WRITES
+from ..rules.hits import effective_faults, members_at_work
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+
+    from ..rules.facts import Facts
+
+SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.name}
+
+
+def coverage_of_faults(facts: Facts, unsent_values: Sequence[str]) -> dict[str, Any]:
+    """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
+    system, roles = facts.system, {member.name: member.role for member in members_at_work(facts)}
+    hit: dict[str, set[str]] = defaultdict(set)
+    for fault in effective_faults(facts):
+        nodes = fault.nodes or [end for link in fault.impaired for end in link]
+        hit[SPECIAL_CASES.get(fault.fault, fault.fault)].update(
+            roles[node] for node in nodes if node in roles
+        )
+    spared = {}
+    for name in hit.keys() & registry.names("faults"):  # an adapter's own faults each have one role
+        exposed = parts.roles_that_tolerate(system, name) if is_adapter(system) else roles.values()
+        if missed := {*exposed}.intersection(roles.values()) - hit[name]:
+            spared[name] = sorted(missed)
+    claimed = [SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())]
+    is_alone = len(facts.members) == 1
+    unused = [
+        name for name in sorted({*claimed}) if name not in hit and not (is_alone and _needs_peers(name))
+    ]
+    return {
+        "hit": {name: sorted(own) for name, own in sorted(hit.items())},
+        "not_tested": {
+            "faults": unused,
+            "roles": dict(sorted(spared.items())),
+            "values": list(unsent_values),
+        },
+    }
+
+
+def _needs_peers(fault: str) -> bool:
+    return fault in registry.names("faults") and registry.find("faults", fault).value.minimum_nodes > 1
+
+
+def exposure(facts: Facts) -> dict[str, int]:
+    """Count the operations that a fault met, and the acknowledged writes that one could still have lost."""
+    windows = sorted(
+        (facts.injection_of(each) or 0, each.cleared or facts.now) for each in effective_faults(facts)
+    )
+    starts, latest_ends = [start for start, _ in windows], [*accumulate((end for _, end in windows), max)]
+    met = writes = exposed = 0
+    for attempt in facts.attempts.all:
+        begun = bisect_left(starts, attempt.ended)
+        met += bool(begun) and attempt.invoked < latest_ends[begun - 1]
+        if attempt.status == "ok" and attempt.kind in WRITES:
+            writes += 1
+            exposed += bool(windows) and attempt.invoked < latest_ends[-1]
+    return {"met_a_fault": met, "writes": writes, "writes_before_faults_ended": exposed}
+
+
+def leader_changes(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> int:
+    """Count how often a node began to lead after another node of its group had."""
+    groups = {member.name: (member.role, member.group) for member in facts.members}
+    changes = 0
+    for leader in facts.system.leaders.values():
+        claims: dict[tuple[str, str], list[tuple[int, str]]] = defaultdict(list)
+        for node, own in notes.items():
+            claims[groups[node]] += [
+                (note.time, node) for note in own if leader.matches(note.kind, note.fields)
+            ]
+        changes += sum(
+            one != other for own in claims.values() for (_, one), (_, other) in pairwise(sorted(own))
+        )
+    return changes

@@ -1,0 +1,54 @@
+"""What a run or a search has tested and has left out, in words (`judging/remarks/not_tested.py`)."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+
+from .text import GAP, plural, printable, wrap
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+FEW_WRITES = 0.5
+"""A pass says so if less than this share of the writes came in time for a fault to lose them."""
+MAX_FAULTS_LISTED = 100
+
+
+def exposure_in_words(exposure: Mapping[str, int]) -> str:
+    """Say how many operations met a fault, in a sentence that follows their number."""
+    met = f"{exposure['met_a_fault']:,} of them met a fault."
+    exposed, writes = exposure["writes_before_faults_ended"], exposure["writes"]
+    if exposed >= FEW_WRITES * writes:
+        return met
+    return (
+        f"{met} Only {exposed:,} of {plural(writes, 'acknowledged write')} came before the last fault ended."
+    )
+
+
+def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
+    """Return one sentence on the faults, roles and values that were left out, or "" if none was."""
+    clauses = []
+    if faults := [name.rpartition(":")[2] for name in not_tested.get("faults", ())]:
+        clauses.append(f"the fault{'s' * (len(faults) > 1)} {listed(faults)}")
+    by_roles = defaultdict(list)
+    for fault, roles in not_tested.get("roles", {}).items():
+        by_roles[listed(roles, "or")].append(fault)
+    clauses += [f"{listed(names, 'or')} on any {roles}" for roles, names in by_roles.items()]
+    if values := not_tested.get("values"):
+        clauses.append(f"values that `takes` doesn't declare ({', '.join(values)})")
+    return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
+
+
+def fault_lines(faults: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+    """List the faults of a run, with their times and their nodes."""
+    lines = []
+    for fault in faults[:MAX_FAULTS_LISTED]:
+        until = "the end" if fault["ended"] is None else f"{fault['ended']:.2f} s"
+        told = f"{fault['fault']}: {fault['effect']}".removesuffix(": ")
+        told += "" if fault.get("took_effect", True) else " (no effect was seen)"
+        lines += wrap(printable(told), width, f"{GAP}{fault['began']:6.2f} s to {until:>8}  ")
+    unlisted = len(faults) - MAX_FAULTS_LISTED
+    return [*lines, f"{GAP}and {unlisted:,} more, which are in faults.jsonl"] if unlisted > 0 else lines

@@ -1,0 +1,112 @@
+"""What a run says it has tested and has left out, and that it is true."""
+
+import pytest
+from msgspec.structs import replace
+
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.workloads.sets import LOST, MISSING
+from splitbrain.judging.remarks.final_reads import unless_one_node_was_read
+from splitbrain.judging.remarks.not_tested import coverage_of_faults, exposure, leader_changes
+from splitbrain.judging.rules.judgement import judge_facts
+from splitbrain.judging.rules.sanity_checks import sanity_checks
+from splitbrain.report.tested import exposure_in_words, not_tested_in_words
+from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.system import NotePattern
+
+from .stories import Store, asked, ending, facts, fault, node, ns
+
+SERVED = asked("n1 n2 n3", 0, 12)
+UNSEEN = fault(7, 8, name="pause", took_effect=False)
+
+
+def failed(story):
+    return {gate.gate for gate in sanity_checks(story, {}) if not gate.held} - {*Store.skipped_gates}
+
+
+def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
+    coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), ["text"])
+    assert coverage["hit"] == {"kill": ["n"]}
+    assert not_tested_in_words(coverage["not_tested"]) == (
+        "Not tested: the fault wiped-disk; kill on any w; values that `takes` doesn't declare (text)."
+    )
+
+
+def test_nothing_is_said_if_nothing_was_left_out():
+    story = facts(SERVED, faults=[fault(), fault(7, 8, name="wiped-disk")])
+    assert not not_tested_in_words(coverage_of_faults(story, ())["not_tested"])
+
+
+def test_a_fault_without_an_effect_has_tested_nothing():
+    story = facts(SERVED, faults=[fault(took_effect=False)])
+    assert coverage_of_faults(story, ())["not_tested"]["faults"] == ["kill", "wiped-disk"]
+    assert exposure(story)["met_a_fault"] == 0
+
+
+@pytest.mark.parametrize(
+    ("began", "said"),
+    [
+        (1, "4 of them met a fault. Only 4 of 42 acknowledged writes came before the last fault ended."),
+        (19, "4 of them met a fault."),
+    ],
+)
+def test_a_pass_says_how_much_met_a_fault(began, said):
+    story = facts(asked("n1", 0, 21), faults=[fault(began + 0.1, began + 0.9)])
+    assert exposure_in_words(exposure(story)) == said
+
+
+@pytest.mark.parametrize(("leaders", "changes"), [("n1", 0), ("n1 n1 n1", 0), ("n1 n2 n2 n1", 2)])
+def test_a_leader_change_needs_another_leader(leaders, changes):
+    class Led(Store):
+        leaders = {"n": NotePattern("elected")}
+
+    notes = {}
+    for time, name in enumerate(leaders.split()):
+        notes.setdefault(name, []).append(NodeNote(name, 0, time, "elected", {}))
+    assert leader_changes(facts(SERVED, system=Led), notes) == changes
+
+
+@pytest.mark.parametrize(("read", "kind"), [("n2", MISSING), ("n1 n2", LOST)])
+def test_one_final_read_of_one_node_shows_no_loss(read, kind):
+    lost = Violation(LOST, "1 element was lost.", evidence={"lost": [7]})
+    result = CheckResult(checker="set", method="", valid=False, reason=lost.summary, violations=[lost])
+    worded = unless_one_node_was_read(facts(asked(read, 9, 10, functions="final-read")), result)
+    assert (worded.valid, worded.violations[0].kind) == (False, kind)
+    assert ("n2 lacks 7" in worded.reason) is (kind == MISSING)
+
+
+def test_a_kill_lasts_until_its_node_is_back():
+    attempts = asked("n1 n3", 0, 4), asked("n2", 6, 7, "fail"), asked("n1 n2 n3", 8, 12)
+    slow_to_return = fault(5, 8, ended=ns(5.1))
+    assert "attempted-during-faults" not in failed(facts(*attempts, faults=[slow_to_return]))
+    assert "attempted-during-faults" in failed(facts(*attempts, faults=[fault(5, 5.1)]))
+
+
+def test_a_dense_run_needs_only_some_of_its_faults_to_take_effect():
+    assert "faults-took-effect" in failed(facts(SERVED, faults=[fault(), UNSEEN]))
+    assert not failed(facts(SERVED, faults=[fault(), UNSEEN], has_dense_faults=True))
+    assert "faults-took-effect" in failed(facts(SERVED, faults=[UNSEEN], has_dense_faults=True))
+
+
+def test_a_run_that_is_only_for_safety_owes_no_service_and_says_so():
+    attempts = asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 60, "info")
+    assert any(check.valid is False for check in judge_facts(facts(*attempts)).checks)
+    judgement = judge_facts(facts(*attempts, is_safety_only=True))
+    assert all(check.valid for check in judgement.checks)
+    assert any("whether the system keeps serving" in remark for remark in judgement.remarks)
+
+
+@pytest.mark.parametrize(("name", "is_owed"), [("lossy", False), ("kill", True)])
+def test_no_service_is_owed_under_a_fault_that_is_only_implied(name, is_owed):
+    class Partitioned(Store):
+        tolerates = ("partition", "kill")
+
+    attempts = asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 50, "info"), asked("n1 n2 n3", 50, 70)
+    story = facts(*attempts, system=Partitioned, faults=[fault(5, 50, name=name)], ending=ending(healed=50))
+    assert ("served-during-faults" in failed(story)) is is_owed
+
+
+def test_a_busy_machine_is_named_only_if_a_sanity_check_failed():
+    busy = replace(ending(), busy="splitbrain itself did not run for 9 s")
+    for faults, is_named in (([fault()], False), ([UNSEEN], True)):
+        remarks = judge_facts(facts(SERVED, faults=faults, ending=busy)).remarks
+        assert any(busy.busy in remark for remark in remarks) is is_named
