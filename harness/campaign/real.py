@@ -14,7 +14,7 @@ from ..backends.capabilities import STEPS, can
 from ..findings.fingerprint import fingerprints
 from ..plugins import registry
 from ..runner.prepare import RunOptions, prepare
-from ..search.real.generate import case_of
+from ..search.real.random_cases import case_of
 from ..search.real.runs import write_plan
 from ..search.real.space import open_space
 from ..spec.options import run_words

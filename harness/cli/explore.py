@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from msgspec.structs import replace
 
-from ..backends.capabilities import is_simulated
+from ..backends.capabilities import SSH, is_simulated
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..plugins.revisions import revision_of
@@ -46,7 +46,8 @@ from .options import (
     time_option,
     verbose_option,
 )
-from .run_flags import build_options, run_flag
+from .run import find_hosts
+from .run_flags import build_options, hosts_option, run_flag
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -64,9 +65,11 @@ MAX_UNDECIDED_KEPT = 3
 @run_flag("bugs")
 @click.option(
     "--on",
-    type=click.Choice(["sim", "local", "netns"]),
+    type=click.Choice(["sim", "local", "netns", "ssh"]),
     help="Where the nodes run [default: sim if SYSTEM can be simulated, else as for `run`].",
 )
+@run_flag("hosts")
+@hosts_option
 @click.option("--seeds", type=click.IntRange(min=1), metavar="N", help="Maximum number of runs.")
 @time_option("Time limit in seconds [default without --seeds: 60, on processes 300].")
 @click.option("--seed", "first", type=click.IntRange(min=0), default=0, help="The first seed.")
@@ -126,6 +129,11 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     A finding is then repeated and shrunk to a small fault plan. With --sweep nothing is random: each fault is
     tried at each message of each operation, or at each kind of call on the disk, until all are done.
     """
+    options["hosts"] = find_hosts(options["hosts"], options.pop("listed"))
+    if options["hosts"]:
+        options["on"] = options["on"] or SSH
+        if is_simulated(options["on"]):
+            raise UsageError("--on sim takes no hosts.")
     if options["sweep"]:
         return explore_sweep(store, options, json_output=json_output)
     for name in filter(options.get, SWEEP_ONLY):

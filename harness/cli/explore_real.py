@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import json
 import signal
+from importlib import import_module
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..agent.archive import build_archive
 from ..backends.capabilities import FOREIGN, LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
 from ..errors import UsageError
+from ..faults.claims import left_out_in_words
 from ..faults.kinds.connections import strikes_left_out
 from ..maelstrom.system import executable_of
 from ..plugins import registry
@@ -31,13 +35,14 @@ from .options import emit
 from .shrink_real import show_step
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.systems.system import System
 
 
 DEFAULT_SECONDS = 300.0
 SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
+RUNS_NEED = ("api", "backends.hosts.ssh", "backends.netns.placement", "backends.process_cluster", "cli.run")
 
 
 def usual_backend(system: type[System]) -> str:
@@ -58,7 +63,7 @@ def run_options(options: Mapping[str, Any]) -> RunOptions:
         raise UsageError(f"--{name.replace('_', '-')} works only in simulation; leave it out.")
     if executable := executable_of(system):
         allow(executable)  # the user named it, and its arguments, on the command line
-    given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises")
+    given = ("system", "on", "nodes", "settings", "workload", "faults", "bugs", "promises", "hosts")
     return RunOptions(**{name: options[name] for name in given})
 
 
@@ -71,6 +76,16 @@ def until_enough(search: Search, is_enough: Callable[[Progress], bool]) -> Progr
         signal.signal(signal.SIGTERM, before)
 
 
+def _warm_main() -> Callable[[Sequence[str]], int]:
+    """Return the function behind the command line, once this process has loaded all that a run needs."""
+    for module in RUNS_NEED:
+        import_module(f"splitbrain.{module}")
+    with TemporaryDirectory() as folder:
+        build_archive(Path(folder, "agent.pyz"))  # it remembers the bytecode
+    main: Callable[[Sequence[str]], int] = import_module("splitbrain.main").main
+    return main
+
+
 def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
     """Search, shrink what was found and print the verdict; return the exit code."""
     space = open_space(run_options(options))
@@ -78,12 +93,17 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     if options["faults"] is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
-    search = Search(space, store, Budget(seconds, options["seeds"], options["jobs"]), options["first"])
+    budget = Budget(seconds, options["seeds"], options["jobs"])
+    search = Search(space, store, budget, options["first"], main=_warm_main())
+    told: set[str] = set()
     if warning := search.warning_about_time():
         click.echo(warning, err=True)
     with LiveLine() as line:
 
         def is_enough(now: Progress) -> bool:
+            if news := now.left_out.keys() - told:
+                told.update(news)
+                click.echo(left_out_in_words(news, now.left_out[min(news)]), err=True)
             counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
             line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
             return bool(now.findings) and not options["keep_going"]

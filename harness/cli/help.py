@@ -126,7 +126,7 @@ TOPICS = {
     "explore": (
         Topic(
             "What is tested",
-            "--on --nodes --setting --workload --faults --promise --bug --disk --spare",
+            "--on --host --hosts --nodes --setting --workload --faults --promise --bug --disk --spare",
             "raft --faults partition",
         ),
         _IDLE_TIME,

@@ -287,6 +287,7 @@ MOVED = {
     "search.generate.cases:draw_deviations": "search.generate.cases:draw_overrides",
     "search.generate.fault_sequences:Step": "search.generate.fault_sequences:FaultStep",
     "search.passing": "conclusion.tally",
+    "search.real.generate:case_of": "search.real.random_cases:case_of",
     "search.real.runs:run_words": "spec.options:run_words",
     "search.real.search:Trial": "search.real.search:CaseRun",
     "search.reproduce_run:Found": "search.reproduce_run:Reproduction",

@@ -18,6 +18,7 @@ from ..store.recognise import is_run
 from ..support.server_settings import DISK, SPARE
 from ..support.typed_json import to_json
 from .explore import with_found
+from .tested import not_tested_in_words
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
 from .verdict import command_line, headline, joined
 
@@ -134,14 +135,17 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
 
 
 def _not_reached(coverage: Mapping[str, Any]) -> list[str]:
-    missed = [
-        *(f"the workload {name}" for name in coverage["workloads_not_reached"]),
+    missed = [f"the workload {name}" for name in coverage["workloads_not_reached"]]
+    not_tested = coverage.get("not_tested", {})
+    unused = [
+        *not_tested.get("faults", ()),
         *(name for name, count in coverage["faults"].items() if not count),
     ]
+    others = not_tested_in_words({**not_tested, "faults": dict.fromkeys(unused)})
     if pairs := [" with ".join(pair) for pair in coverage["pairs_not_reached"]]:
         examples = ", ".join(pairs[:MAX_PAIRS_LISTED]) + (", ..." if len(pairs) > MAX_PAIRS_LISTED else "")
         missed.append(f"{len(pairs)} of {plural(coverage['pairs'], 'pair')} of faults ({examples})")
-    return [f"Not reached: {'; '.join(missed)}."] if missed else []
+    return [*filter(None, [others, f"Not reached: {'; '.join(missed)}." if missed else ""])]
 
 
 def _counts(counts: Mapping[str, int]) -> str:

@@ -7,39 +7,53 @@ them one result and no more.
 from __future__ import annotations
 
 import json
+import math
+import multiprocessing
 import os
 import signal
 import subprocess
 import sys
 import tempfile
 from contextlib import suppress
-from time import monotonic
+from functools import partial
+from pathlib import Path
+from time import monotonic, sleep
 from typing import IO, TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-    from pathlib import Path
+    from collections.abc import Callable, Iterable, Sequence
+
+    Main = Callable[[Sequence[str]], int]
 
 GRACE_SECONDS = 300.0
 """Time allowed beyond a command's own, for imports, starting a cluster and checking."""
 SHUTDOWN_SECONDS = 30.0
 """Time that an interrupted command has to tear its cluster down, before it is killed."""
 QUOTED_LOG_LINES = 3
+POLL_SECONDS = 0.01
 
 
 class Subcommand:
     """A running `splitbrain WORDS --store STORE --json`, which is expected to take `seconds`.
 
     If it is overdue or prints no verdict, its verdict has `"error": "harness"` and says so in `reason`.
+
+    With `main`, the function behind the command, it runs in a fork of this process if that is safe. A fork
+    has all our modules already, and so saves a second of processor time.
     """
 
-    def __init__(self, words: Iterable[str], store: Path, seconds: float) -> None:
+    def __init__(self, words: Iterable[str], store: Path, seconds: float, main: Main | None = None) -> None:
         self.store = store
         self._limit = seconds + GRACE_SECONDS
         self._deadline = monotonic() + self._limit
         self._output, self._log = tempfile.TemporaryFile(), tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes them
+        words = [*words, "--store", str(store), "--json"]
+        self._process: subprocess.Popen[bytes] | _Fork
+        if main is not None and _has_one_thread():
+            self._process = _Fork(partial(main, words), self._output, self._log)
+            return
         self._process = subprocess.Popen(  # noqa: S603  this very program
-            [sys.executable, "-m", "splitbrain", *words, "--store", str(store), "--json"],
+            [sys.executable, "-m", "splitbrain", *words],
             stdin=subprocess.DEVNULL,
             stdout=self._output,
             stderr=self._log,
@@ -86,6 +100,45 @@ class Subcommand:
             os.killpg(self._process.pid, signal.SIGKILL)
             self._process.wait()
         return _lines(self._output), _lines(self._log)
+
+
+class _Fork:
+    """A function in a forked process and a session of its own, with as much of `Popen` as is used here."""
+
+    def __init__(self, function: Callable[[], int], output: IO[bytes], log: IO[bytes]) -> None:
+        def run() -> None:
+            os.setsid()
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            os.dup2(output.fileno(), 1)
+            os.dup2(log.fileno(), 2)
+            sys.stdout, sys.stderr = (
+                os.fdopen(each, "w", encoding="utf-8", closefd=False) for each in (1, 2)
+            )
+            sys.exit(function())
+
+        self._process = multiprocessing.get_context("fork").Process(target=run)
+        self._process.start()
+        self.pid = self._process.pid or 0
+        self.terminate = self._process.terminate
+
+    @property
+    def returncode(self) -> int | None:
+        return self._process.exitcode
+
+    def poll(self) -> int | None:
+        return self.returncode
+
+    def wait(self, timeout: float | None = None) -> None:
+        deadline = monotonic() + (math.inf if timeout is None else timeout)
+        while self.returncode is None:  # `join` would also wait for the children that it has left behind
+            if monotonic() >= deadline:
+                raise subprocess.TimeoutExpired("splitbrain", timeout or 0.0)
+            sleep(POLL_SECONDS)
+
+
+def _has_one_thread() -> bool:
+    """Return whether that is known. A fork has no other thread, but has any lock that one of them held."""
+    return len(list(Path("/proc/self/task").glob("*"))) == 1
 
 
 def _lines(file: IO[bytes]) -> list[str]:

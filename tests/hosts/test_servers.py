@@ -66,3 +66,14 @@ def test_no_rule_and_no_file_is_left_after_sigkill(servers, start, tmp_path, wai
             controller.kill()
     wait_until(lambda: not list(start.folder.glob("*-server-*")), 30)
     assert "splitbrain" not in rules(servers)
+
+
+def test_a_search_finds_a_bug_on_hosts_and_leaves_nothing_there(servers, tmp_path):
+    command = [sys.executable, "-m", "splitbrain", "explore", "kv", "--bug=ack-before-sync", "--json"]
+    command += ["--seeds=12", "--jobs=2", "--shrink=0"]
+    command += ["--host", f"h1 config={servers.config} folder={tmp_path}/h1"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 1, done.stdout + done.stderr
+    run = Path(tmp_path, json.loads(done.stdout)["violations"][0]["run"])
+    assert json.loads((run / "run.json").read_text())["spec"]["on"] == "ssh"
+    assert not [each for each in (tmp_path / "h1").iterdir() if each.is_dir()]

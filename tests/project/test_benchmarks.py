@@ -16,6 +16,7 @@ IN_CI = {
     "matrix": "kv --on sim --seeds 2",
     "programs": "Datagrams Maelstrom --seeds 1",
     "rates": "kv --tries 1 --seeds 2 --jobs 1",
+    "real_search": "kv:ack-before-sync --on sim --cases 2",
     "replay_drift": "note --only clock-clock-runs-back",
     "simulation": "kv --seeds 2",
 }

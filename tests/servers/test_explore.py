@@ -12,8 +12,8 @@ from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
-from splitbrain.search.real.generate import CaseGenerator, case_of
-from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.generate import CaseGenerator
+from splitbrain.search.real.random_cases import RandomCases, case_of
 from splitbrain.search.real.search import Budget, CaseRun, Progress, Search
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
@@ -146,7 +146,9 @@ def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
 
 
 def test_the_case_of_a_seed_does_not_depend_on_other_runs(etcd):
-    assert [case_of(etcd, seed, float("inf")) for seed in (203, 201)] == cases(etcd, 4, 200)[:0:-2]
+    last, weather, first = (case_of(etcd, seed, float("inf")) for seed in (203, 201, 200))
+    assert [first, replace(last, seed=202)] == cases(etcd, 3, 200)[::2]
+    assert (weather.seed, weather.is_dense) == (201, True)
 
 
 def test_the_first_run_of_a_search_has_the_defaults(etcd):

@@ -293,6 +293,8 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     """
     tolerated = TOLERATED if can(described, UNDESCRIBED) else described.tolerates
     names = set(tolerated if limits.faults is None else limits.faults)
+    if limits.faults is None and "partition" in names:
+        names.update(("lossy", "slow"))  # they follow from it (`faults/claims.py`)
     speaks_tcp = any_can((role.node for role in described.roles.values()), OWN_SOCKETS)
     if limits.faults is None and "partition" in names and speaks_tcp:
         names.add("lost-reply")  # other nodes lose replies under `lossy`, but TCP sends those again

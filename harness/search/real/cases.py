@@ -14,9 +14,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from ...faults.crash_points import as_series
 from ...faults.plan import Plan, PlannedFault
@@ -32,7 +32,23 @@ if TYPE_CHECKING:
     from .space import Space
 
 TAIL_SECONDS = 0.3
+HARSH_TAIL_SECONDS = 1.2
+"""Nobody waits for the system to recover from a harsh case, but it mostly does so within this time."""
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
+DENSE = "dense"
+"""The `length` of an episode that fills its run, with faults that don't wait for each other."""
+
+
+class Load(NamedTuple):
+    """How long a case lasts, and how its clients differ from the system's usual ones."""
+
+    seconds: float
+    rate: float
+    concurrency: int
+    operation_timeout: float
+    workload_options: Mapping[str, Any]
+    is_harsh: bool
+    """Whether they or the settings may overload a correct system, so that only its safety is tested."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +86,12 @@ class Case:
     settings: Mapping[str, Any]
     is_heavy: bool
     episodes: tuple[Episode, ...] = ()
+    load: Load | None = None
+
+    @property
+    def is_dense(self) -> bool:
+        """Whether its faults may hide each other, so that only its run can tell which of them were tested."""
+        return self.load is not None or any(episode.length == DENSE for episode in self.episodes)
 
     def options(self, space: Space) -> RunOptions:
         """Return the options of its run, except for the plan."""
@@ -77,6 +99,13 @@ class Case:
         options = replace(
             space.fixed, seed=self.seed, workload=self.workload, nodes=self.nodes, settings=settings
         )
+        if (load := self.load) is not None:
+            return replace(
+                options,
+                rate=load.rate if options.rate is None else options.rate,
+                concurrency=options.concurrency or load.concurrency,
+                operation_timeout=options.operation_timeout or load.operation_timeout,
+            )
         if not self.is_heavy:
             return options
         usual = space.usual[self.workload].spec
@@ -87,6 +116,16 @@ class Case:
     def plan(self, space: Space) -> Plan:
         """Return the fault plan, with the episodes one after another."""
         system = space.usual[self.workload].resolved.system
+        if self.load is not None:
+            # Our own nodes are at work at once, so a fault may aim at their first steps.
+            planned = [fault for episode in self.episodes for fault in episode.faults]
+            numbered = (structs.replace(each, id=f"{each.fault}-{n}") for n, each in enumerate(planned, 1))
+            plan = Plan(self.seed, self.load.seconds, TAIL_SECONDS, tuple(numbered), dense=True)
+            return (
+                structs.replace(plan, recovery=HARSH_TAIL_SECONDS, safety_only=True)
+                if self.load.is_harsh
+                else plan
+            )
         if not self.episodes:
             return Plan(self.seed, 2 * system.recovery, 0.0)
         faults: list[PlannedFault] = []
@@ -95,7 +134,7 @@ class Case:
         start = end = QUIET_START_SECONDS
         for episode in self.episodes:
             for each in episode.faults:
-                name = space.faults[each.fault].name
+                name = {**space.weather, **space.faults}[each.fault].name
                 numbers[name] += 1
                 entry = structs.replace(delayed(each, start), id=f"{name}-{numbers[name]}")
                 if episode.at_crash_points and each is episode.faults[0]:
@@ -104,8 +143,9 @@ class Case:
                 faults.append(structs.replace(entry, fault=split_aim(entry.fault)[0]))
             end = start + episode.seconds
             start = end + PACED_GAP
+        plan = Plan(self.seed, round(end, 3), 0.0, tuple(faults), paced=True, dense=self.is_dense or UNSET)
         if system.defaults.get("end_under_faults"):  # later operations could repair what only a retry should
-            return Plan(self.seed, round(end, 3), 0.0, tuple(faults), paced=True)
-        return Plan(
-            self.seed, round(end + TAIL_SECONDS, 3), system.recovery + SLACK_GAP, tuple(faults), paced=True
+            return plan
+        return structs.replace(
+            plan, duration=round(end + TAIL_SECONDS, 3), recovery=system.recovery + SLACK_GAP
         )

@@ -54,8 +54,8 @@ def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
 
 
 def leader_changes(verdict: Mapping[str, Any]) -> int:
-    """Return how often a node was seen to take over. Each change is two notes, after the first leader's."""
-    return int(verdict.get("coverage", {}).get("notes", {}).get("leads", 0)) // 2
+    """Return how often a node took over from another leader."""
+    return int(verdict.get("coverage", {}).get("leader_changes", 0))
 
 
 def _errors(history: Path) -> Iterator[str]:

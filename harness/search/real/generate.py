@@ -66,7 +66,6 @@ CANDIDATES = 20
 """Random episodes of which the least tried is taken."""
 LONG_BONUS = 0.5
 """A long fault has the effects of a short one and more, so an untried long one goes first."""
-BLOCK_SEEDS = 100
 ALONE_SECONDS = 0.6
 """A fault is on for this long before the next one begins."""
 STALLS = {"slow-disk": "delay"}
@@ -83,7 +82,7 @@ class CaseGenerator:
         self._tried: Counter[tuple[object, ...]] = Counter()
         self._space = space
         self._random = Random(f"real-search/{seed}")
-        self._seeds = count(seed)
+        self.seeds = count(seed)
         self._tasks = space.tasks
         self._others = [name for name in space.faults if name not in self._tasks]
 
@@ -96,9 +95,9 @@ class CaseGenerator:
         strikes = [name for name, fault in space.faults.items() if fault.name in CONNECTION_FAULTS]
         if len(space.system.roles) == 1 or not strikes:
             return None
-        case = Case(next(self._seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
+        case = Case(next(self.seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
         lasts = max(SHORTEST_SECONDS, min(OPENING_SECONDS, seconds) / len(strikes))
-        episodes = [Episode((self._fault(case, name, 0.0, lasts, turn=0),), "short") for name in strikes]
+        episodes = [Episode((self.fault(case, name, 0.0, lasts, turn=0),), "short") for name in strikes]
         for episode in episodes:
             self._tried.update(combinations(case, episode))
         return _arranged(case, episodes)
@@ -110,7 +109,7 @@ class CaseGenerator:
         space, random = self._space, self._random
         usual_size, *other_sizes = space.rooms
         case = Case(
-            seed=next(self._seeds),
+            seed=next(self.seeds),
             workload=min(_shuffled(space.workloads, random), key=lambda each: self._tried["workload", each]),
             nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
             settings=self._settings(),
@@ -125,7 +124,7 @@ class CaseGenerator:
         if may_be_heavy and self._outage_is_due(seconds):
             return self._outage(case, tasks)
         if Upgrade.name in space.faults:  # first, so that the other faults meet mixed versions
-            upgrade = self._fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
+            upgrade = self.fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
             case = _arranged(case, [Episode((upgrade,), "blink")])
         case = self._aimed(case, seconds)
         enough = min(CASE_LENGTH * space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
@@ -159,8 +158,8 @@ class CaseGenerator:
             return case
         case = replace(case, settings={**case.settings, **aim.settings})
         name = min(_shuffled(strikes, random), key=lambda name: self._tried["aimed", name])
-        main = self._fault(case, name, 0.0, AIMED_SECONDS, may_be_wild=False)
-        tasks = [self._fault(case, task, 0.0, AIMED_SECONDS) for task in sorted(aim.tasks)]
+        main = self.fault(case, name, 0.0, AIMED_SECONDS, may_be_wild=False)
+        tasks = [self.fault(case, task, 0.0, AIMED_SECONDS) for task in sorted(aim.tasks)]
         faults = (main, *(throughout(task, self._space.faults[task.fault]) for task in tasks))
         episode = Episode(faults, "short", at_crash_points=True, points=tuple(aim.points))
         self._tried.update([("aimed", name), *combinations(case, episode)])
@@ -168,7 +167,7 @@ class CaseGenerator:
 
     def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
-        random, case = self._random, replace(parent, seed=next(self._seeds), episodes=())
+        random, case = self._random, replace(parent, seed=next(self.seeds), episodes=())
         fitting = [
             each
             for each in parent.episodes
@@ -185,7 +184,7 @@ class CaseGenerator:
             kept = self._episode(case, kept.faults[0], kept.length, self._some_tasks())
         elif change == "length":
             length = random.choice([each for each in LENGTHS if each != kept.length])
-            main = self._fault(case, kept.faults[0].fault, 0.0, self._seconds(length))
+            main = self.fault(case, kept.faults[0].fault, 0.0, self._seconds(length))
             kept = self._episode(case, main, length, self._some_tasks())
         self._tried.update(combinations(case, kept))
         case, episodes = _arranged(case, [kept]), [kept]
@@ -205,7 +204,7 @@ class CaseGenerator:
             return None
         name = min(_shuffled(names, self._random), key=lambda name: self._tried[SKIPPED_OUTAGE, name])
         self._tried.update([(SKIPPED_OUTAGE,), (SKIPPED_OUTAGE, name)])
-        outage = self._fault(case, name, 0.0, lengths[so_far % len(lengths)], may_be_wild=False)
+        outage = self.fault(case, name, 0.0, lengths[so_far % len(lengths)], may_be_wild=False)
         return _arranged(replace(case, is_heavy=False), [Episode((outage,), SKIPPED_OUTAGE)])
 
     def _outage_is_due(self, seconds: float) -> bool:
@@ -229,7 +228,7 @@ class CaseGenerator:
         settings = {name: random.choice(values) for name, values in space.variations.items()}
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
         seconds = self._outage_seconds(random.uniform(*OUTAGE_LENGTH))
-        main = self._fault(case, name, 0.0, seconds, may_be_wild=False)
+        main = self.fault(case, name, 0.0, seconds, may_be_wild=False)
         # Overlapping faults would slow the other nodes down, so most outages have none.
         alone = Episode((main,), OUTAGE)
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
@@ -267,7 +266,7 @@ class CaseGenerator:
     def _random_episode(self, case: Case, tasks: Sequence[str], among: Sequence[str]) -> Episode:
         name = self._random.choice(among or self._addable(case))
         length = self._random.choice(list(LENGTHS))
-        main = self._fault(case, name, 0.0, self._seconds(length))
+        main = self.fault(case, name, 0.0, self._seconds(length))
         # A long fault is there to outlast timeouts. But nobody waits for a connection that was reset, and if
         # the only node is down, nobody is left to wait.
         resets = self._space.faults[name].name in CONNECTION_FAULTS and not main.parameters.get("silent")
@@ -298,7 +297,7 @@ class CaseGenerator:
                 lasts += recovery / 2  # it can take effect only when the node has started again
             has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
             name = random.choice(self._addable(case))
-            further = self._fault(case, name, at, lasts, has_leader=has_leader)
+            further = self.fault(case, name, at, lasts, has_leader=has_leader)
             if not any(self._pauses_the_dead(further, earlier) for earlier in faults):
                 faults.append(further)
         is_last = not self._overlaps(faults[-1])
@@ -310,7 +309,7 @@ class CaseGenerator:
         ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
         for name in tasks:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
-            faults.append(self._fault(case, name, at, max(ends - at, 0.6 * recovery)))
+            faults.append(self.fault(case, name, at, max(ends - at, 0.6 * recovery)))
         return Episode(tuple(faults), length, is_last, at_crash_points)
 
     def _pauses_the_dead(self, later: PlannedFault, earlier: PlannedFault) -> bool:
@@ -329,7 +328,7 @@ class CaseGenerator:
     def _overlaps(self, entry: PlannedFault) -> bool:
         return self._space.faults[entry.fault].overlaps
 
-    def _fault(
+    def fault(
         self,
         case: Case,
         name: str,
@@ -360,15 +359,6 @@ class CaseGenerator:
         if fault.name in STALLS and not wild and random.random() < 0.8:
             parameters[STALLS[fault.name]] = round(lasts, 3)
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
-
-
-def case_of(space: Space, seed: int, seconds: float) -> Case:
-    """Return the case of a seed for independent runs, such as those of a campaign.
-
-    The seeds of one block share a generator, so together they cover its combinations as a search does.
-    """
-    generator = CaseGenerator(space, seed - seed % BLOCK_SEEDS)
-    return [generator.fresh(seconds) for _ in range(seed % BLOCK_SEEDS + 1)][-1]
 
 
 def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:

@@ -1,13 +1,22 @@
-"""The usual source of a search's cases: generated ones, and mutants of those that showed something new."""
+"""The usual source of a search's cases: generated ones, and mutants of those that showed something new.
+
+Cases of three kinds take turns. Episodes wait for the system to recover, and so also test that it serves
+(`generate.py`). Weather tests only safety (`weather.py`). Nodes that report their effects mostly get the
+simulator's cases, which have weather of their own (`dense.py`).
+"""
 
 from __future__ import annotations
 
+from dataclasses import replace
+from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...conclusion.tally import by_reason
 from .coverage import Feature, features_of
+from .dense import DenseCases, has_dense_cases
 from .generate import CaseGenerator
+from .weather import weather_case
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -20,6 +29,11 @@ if TYPE_CHECKING:
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
+WEATHER_PERIOD = 3
+"""Of so many cases of servers, the second has weather."""
+EPISODES_PERIOD = 16
+"""Beside dense cases, one in so many has episodes. At its usual rate it costs as much as five of them."""
+BLOCK_SEEDS = 100
 RUNS_KEPT = 3
 """How many runs are kept of each finding, and of each reason for which runs were undecided."""
 
@@ -32,12 +46,16 @@ class RandomCases:
         self._generator = CaseGenerator(space, seed, progress.points)
         self._random = Random(seed)
         self._corpus: list[tuple[Case, frozenset[Feature]]] = []
-        self._has_opened = False
+        self._dense = DenseCases(space) if has_dense_cases(space) else None
+        self._turns = count()
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case:
-        progress = self._progress
-        if not self._has_opened:
-            self._has_opened = True
+        progress, turn = self._progress, next(self._turns)
+        if self._dense and turn % EPISODES_PERIOD:
+            return self._dense.case(next(self._generator.seeds), seconds)
+        if _has_weather(self._space, turn) and not self._dense:
+            return weather_case(self._space, next(self._generator.seeds), turn // WEATHER_PERIOD, seconds)
+        if not turn:
             # With the default settings, so that a first finding owes nothing to an unusual one.
             return self._generator.opening(seconds) or self._generator.fresh(seconds, is_plain=True)
         if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
@@ -59,16 +77,36 @@ class RandomCases:
         progress, case = self._progress, case_run.case
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict["measurements"].get("throughput")
-        if case.seed in progress.undecided:
+        if case.seed in progress.undecided and not case.is_dense:
             self._generator.try_again(case)
         if run is None:
             return
         features = features_of(run, verdict)
         if not features <= progress.seen.keys():
             progress.last_new = len(progress.case_runs)
-            if case_run.result.verdict == "valid":  # mutants of other runs would mostly fail in the same way
+            # Mutants of other runs would mostly fail in the same way.
+            if case_run.result.verdict == "valid" and not case.is_dense:
                 self._corpus.append((case, features))
         progress.seen.update(features)
         faults = {fault.fault for episode in case.episodes for fault in episode.faults}
         points = verdict.get("coverage", {}).get("crash_points", ())
         progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
+
+
+def _has_weather(space: Space, turn: int) -> bool:
+    return bool(space.weather) and turn % WEATHER_PERIOD == 1
+
+
+def case_of(space: Space, seed: int, seconds: float) -> Case:
+    """Return the case of a seed for independent runs, such as those of a campaign.
+
+    The seeds of one block share a generator, so together they cover its combinations as a search does.
+    """
+    turn = seed % BLOCK_SEEDS
+    if has_dense_cases(space) and turn % EPISODES_PERIOD:
+        return DenseCases(space).case(seed, seconds)
+    if _has_weather(space, turn):
+        return weather_case(space, seed, turn // WEATHER_PERIOD, seconds)
+    generator = CaseGenerator(space, seed - turn)
+    earlier = sum(not _has_weather(space, each) for each in range(turn))
+    return replace([generator.fresh(seconds) for _ in range(earlier + 1)][-1], seed=seed)

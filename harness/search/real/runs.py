@@ -6,7 +6,7 @@ import json
 import os
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import writing
 from ...support.typed_json import to_json
@@ -15,9 +15,19 @@ from ...support.workers import cores
 if TYPE_CHECKING:
     from ...faults.plan import Plan
 
-SAMPLE_SECONDS = 3.0
-SPARE_CORES = 0.6
-"""One more cluster is started only if this much CPU was idle over the last `SAMPLE_SECONDS`."""
+
+class Pace(NamedTuple):
+    """One more cluster starts if `spare` cores were idle for some `seconds`, up to so many `per_core`."""
+
+    seconds: float
+    spare: float
+    per_core: int
+
+
+OF_SERVERS = Pace(2.0, 0.6, 3)
+"""A server may take seconds to start, and only then shows what it needs."""
+OF_DENSE_CASES = Pace(0.2, 0.35, 10)
+"""These are at work at once, and mostly wait."""
 
 
 def write_plan(path: Path, plan: Plan) -> str:
@@ -31,21 +41,21 @@ def write_plan(path: Path, plan: Plan) -> str:
 class Capacity:
     """Decides whether one more cluster may start: up to `jobs`, or else while there is CPU to spare."""
 
-    def __init__(self, jobs: int | None) -> None:
-        self._jobs = jobs
+    def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
+        self._jobs, self._pace = jobs, pace
         self._since, self._idle = monotonic(), _idle_seconds()
 
     def has_room(self, running: int) -> bool:
         """Return whether another cluster may start beside the running ones."""
         if self._jobs is not None:
             return running < self._jobs
-        now = monotonic()
-        if running and now - self._since < SAMPLE_SECONDS:
+        now, pace = monotonic(), self._pace
+        if running and now - self._since < pace.seconds:
             return False
         idle = _idle_seconds()
-        spare = (idle - self._idle) / max(now - self._since, SAMPLE_SECONDS)
+        spare = (idle - self._idle) / max(now - self._since, pace.seconds)
         self._since, self._idle = now, idle
-        return not running or (running < 2 * cores() and spare >= SPARE_CORES)
+        return not running or (running < pace.per_core * cores() and spare >= pace.spare)
 
 
 def _idle_seconds() -> float:

@@ -31,10 +31,11 @@ from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
 from .coverage import Feature, leader_changes
+from .dense import has_dense_cases
 from .generate import SKIPPED_OUTAGE
 from .points import Points
 from .random_cases import RandomCases
-from .runs import Capacity, write_plan
+from .runs import OF_DENSE_CASES, OF_SERVERS, Capacity, write_plan
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -67,6 +68,9 @@ class CaseRun:
     occurrences: Sequence[Mapping[str, Any]] = ()
     """The faults that struck, as in the `context` of its verdict."""
     other_findings: Sequence[Fingerprint] = ()
+    hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    not_tested: Mapping[str, Any] = field(default_factory=dict)
+    """Both as in the `coverage` of its verdict."""
 
     @property
     def findings(self) -> list[Fingerprint]:
@@ -91,6 +95,8 @@ class Progress:
     interrupted: bool = False
     cut_off: int = 0
     """The runs that don't count, because the time ran out before they had ended."""
+    left_out: dict[str, str] = field(default_factory=dict)
+    """The default faults that a host can't have, each with the reason."""
 
     @property
     def findings(self) -> dict[str, list[CaseRun]]:
@@ -135,18 +141,33 @@ class CaseSource(Protocol):
 
 
 class Search:
-    """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there."""
+    """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there.
+
+    With `main`, the function behind the command line, its runs are forks of this process.
+    """
 
     def __init__(
-        self, space: Space, store: Path, budget: Budget, seed: int, source: CaseSource | None = None
+        self,
+        space: Space,
+        store: Path,
+        budget: Budget,
+        seed: int,
+        source: CaseSource | None = None,
+        *,
+        main: Callable[[Sequence[str]], int] | None = None,
     ) -> None:
         self.progress = Progress()
-        self._space, self._store, self._budget = space, store, budget
+        self._began = monotonic()
+        self._space, self._store, self._budget, self._main = space, store, budget, main
+        self._possible = space
+        """The space without the faults that a host has refused."""
+        self._last_seed = seed - 1
+        self._is_dense = source is None and has_dense_cases(space)
+        self._may_leave_out = source is None and not space.has_named_faults
         self._source = source or RandomCases(space, seed, self.progress)
         self._keeps_time = source is None and budget.seconds is not None  # a sweep ends by itself
         self._running: dict[Subcommand, CaseRun] = {}
         self._revision = revision_of(space.system)
-        self._began = monotonic()
         self._failures = 0
 
     def run(self, is_enough: Callable[[Progress], bool]) -> Progress:
@@ -157,7 +178,10 @@ class Search:
             UndecidedError: the first cluster did not come up.
             HarnessError: run after run fails for a reason of the harness.
         """
-        progress, capacity = self.progress, Capacity(self._budget.jobs)
+        progress, capacity = (
+            self.progress,
+            Capacity(self._budget.jobs, OF_DENSE_CASES if self._is_dense else OF_SERVERS),
+        )
         with writing(f"The store {self._store}"):
             self._store.mkdir(parents=True, exist_ok=True)
             work = Path(tempfile.mkdtemp(prefix=".explore-", dir=self._store))
@@ -198,7 +222,9 @@ class Search:
         """Return the seconds that a run takes beyond its faults: as measured, once some have ended."""
         beyond = [each.result.seconds - _fault_seconds(each.case) for each in self.progress.case_runs]
         guess = START_SECONDS + min(self._space.system.recovery, START_SECONDS)
-        return max(guess, median(beyond)) if beyond and self._keeps_time else guess
+        if not (beyond and self._keeps_time):
+            return guess
+        return median(beyond) if self._is_dense else max(guess, median(beyond))
 
     def warning_about_time(self) -> str:
         """Say that the search may take longer than its time, if one run can. That run is then finished."""
@@ -248,6 +274,7 @@ class Search:
 
     def _start(self, case: Case, work: Path) -> None:
         plan, folder = case.plan(self._space), work / str(case.seed)
+        self._last_seed = case.seed
         options, system = case.options(self._space), self._space.system
         result = Run(
             system=system.name,
@@ -267,7 +294,7 @@ class Search:
         longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
         longest += self._space.usual[case.workload].spec.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())
-        self._running[Subcommand(words, folder, longest)] = CaseRun(
+        self._running[Subcommand(words, folder, longest, self._main)] = CaseRun(
             case, plan, result, monotonic() - self._began
         )
 
@@ -281,10 +308,13 @@ class Search:
 
     def _add(self, begun: CaseRun, verdict: Mapping[str, Any], work: Path) -> None:
         progress = self.progress
+        if verdict.get("lacks") and self._may_leave_out and self._leave_out(verdict["lacks"], verdict["why"]):
+            return
         self._raise_if_hopeless(verdict, work)
         verdict = self._with_news_first(verdict)
         findings = fingerprints(self._space.system.name, verdict.get("violations") or ())
         result = begun.result.with_verdict(verdict, *(finding.id for finding in findings))
+        coverage = verdict.get("coverage", {})
         case_run = replace(
             begun,
             result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
@@ -292,6 +322,8 @@ class Search:
             finding=next(iter(findings), None),
             other_findings=findings[1:],
             leader_changes=leader_changes(verdict),
+            hit=coverage.get("hit", {}),
+            not_tested=coverage.get("not_tested", {}),
             occurrences=(verdict.get("context") or {}).get("faults", ()),
         )
         progress.case_runs.append(case_run)
@@ -302,6 +334,18 @@ class Search:
             run = case_run.run or Path(verdict["run"])
         self._source.learn(case_run, verdict, run)
         record_runs(self._store, [case_run.result])
+
+    def _leave_out(self, lacks: Sequence[str], why: str) -> bool:
+        """Go on without the faults that need what a host lacks. Return whether that can help."""
+        before, after = self._possible, self._possible.without(lacks)
+        gone = {*before.faults, *before.weather} - {*after.faults, *after.weather}
+        if not after.faults or not (gone or self.progress.left_out or before.may_mount != after.may_mount):
+            return False
+        self.progress.left_out |= dict.fromkeys(sorted(gone), why)
+        if after != before:
+            self._possible = after
+            self._source = RandomCases(after, self._last_seed + 1, self.progress)
+        return True
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
         """If a violation is the headline of no earlier run, make it this run's, and rewrite its verdict.
@@ -351,6 +395,8 @@ class Search:
 
 
 def _fault_seconds(case: Case) -> float:
+    if case.load is not None:
+        return case.load.seconds
     return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)
 
 

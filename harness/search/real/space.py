@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
+from ...faults.claims import WEATHER, implied_weather, needs_of
 from ...faults.kinds.connections import strikes_for
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
+from ...plugins import registry
 from ...runner.deployment import may_mount
 from ...runner.prepare import Prepared, RunOptions, implied_faults, prepare
 from ...servers.faults.administration import Maintenance
 from ...support.server_settings import names_running_system
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from splitbrain.systems.system import System
 
@@ -44,6 +47,23 @@ class Space:
     varies_load: bool
     may_mount: bool = False
     """Whether the faulty disk can be had, so that kills can aim at crash points too."""
+    weather: Mapping[str, Fault] = field(default_factory=dict)
+    """The faults that may be on all nodes for long. Unlike `faults`, a search can pass without them."""
+    has_named_faults: bool = False
+    """Whether the user chose the faults, so that none may be left out."""
+
+    def without(self, lacks: Collection[str]) -> Space:
+        """Return the space without the faults that need some capabilities."""
+
+        def possible(faults: Mapping[str, Fault]) -> dict[str, Fault]:
+            return {
+                name: each for name, each in faults.items() if needs_of(each, self.system).isdisjoint(lacks)
+            }
+
+        may_mount = self.may_mount and "disks" not in lacks
+        return replace(
+            self, faults=possible(self.faults), weather=possible(self.weather), may_mount=may_mount
+        )
 
     @property
     def tasks(self) -> list[str]:
@@ -61,7 +81,9 @@ class Space:
 
     def title(self, fault: str) -> str:
         """Return the name of a fault for a reader, without the path of its file."""
-        return self.faults[fault].name + "".join(f"@{aim}" for aim in split_aim(fault)[1:] if aim)
+        return {**self.weather, **self.faults}[fault].name + "".join(
+            f"@{aim}" for aim in split_aim(fault)[1:] if aim
+        )
 
 
 def open_space(options: RunOptions) -> Space:
@@ -75,7 +97,9 @@ def open_space(options: RunOptions) -> Space:
     first = prepare(quiet)
     system, spec = first.resolved.system, first.spec
     is_program = can(system, ONE_WORKLOAD)
-    workloads = (spec.workload,) if options.workload or options.bugs or is_program else system.workloads
+    workloads = (spec.workload,) if options.workload or is_program else system.workloads
+    if options.bugs:  # the bug's own comes first
+        workloads = tuple(dict.fromkeys((spec.workload, *workloads)))
     sizes = [options.nodes]
     resizable = len(spec.members) == 3 and [each.fixed for each in system.roles.values()] == [False]
     # Servers without a leader may keep three copies however many they are, and then not any majority serves.
@@ -86,6 +110,7 @@ def open_space(options: RunOptions) -> Space:
     usual = {name: prepare(replace(quiet, workload=name)) for name in workloads}
     # Workers have a pace of their own. More load would only be a backlog, for which each run has to wait.
     has_own_pace = is_program or any(run.resolved.workload.awaited_notes for run in usual.values())
+    faults = _faults(options.faults, first)
     return Space(
         fixed=replace(fixed, on=spec.on),
         system=system,
@@ -99,7 +124,9 @@ def open_space(options: RunOptions) -> Space:
             for name, values in sorted(system.variations.items())
             if name in system.settings and name not in (*spec.settings, "preemption", "split_reads")
         },
-        faults=_faults(options.faults, first),
+        faults=faults,
+        weather=_weather(faults, first, may_add=options.faults is None),
+        has_named_faults=options.faults is not None,
         usual=usual,
         varies_load=options.rate is None and options.concurrency is None and not has_own_pace,
         may_mount=may_mount(system, spec),
@@ -122,6 +149,20 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
         else:
             faults[found.reference if found.file else name] = fault
     return faults
+
+
+def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> dict[str, Fault]:
+    """Return the weather among some faults, and that which follows from them, if all roles tolerate it."""
+    system, weather = run.resolved.system, {}
+    for name in WEATHER:
+        if name in faults or (may_add and name in implied_weather(system)):
+            fault = find_fault(system, name).make()
+            with suppress(UsageError):
+                check_usable(name, fault, run.spec.on, system)
+                check_size(name, fault, len(run.spec.members))
+                if type(fault) is registry.find("faults", name).value:  # or it is confined to some roles
+                    weather[name] = fault
+    return weather
 
 
 def _claimed(system: type[System]) -> tuple[str, ...]:

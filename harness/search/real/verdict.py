@@ -14,11 +14,14 @@ from ...conclusion.doubts import Doubt
 from ...conclusion.summary import Summary, conclude
 from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
+from ...spec.members import read_members
 from ...store.run_journals import share_under_faults
 from .coverage import ERROR, LOG_LINE, assertions_in
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from splitbrain.systems.contract import Member
 
     from .search import CaseRun, Progress
     from .space import Space
@@ -68,7 +71,10 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
 def _conclude(space: Space, progress: Progress) -> Summary:
     tally, doubts = progress.tally, []
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
-    if untested := [name for name, times in _fault_counts(space, _valid(progress)).items() if not times]:
+    counts, impossible = _fault_counts(space, _valid(progress)), set(progress.left_out)
+    if untested := [
+        name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
+    ]:
         faults = ", ".join(untested)
         doubts.append(Doubt(f"No violation in {runs}, but no valid run had {faults}; allow more --time."))
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
@@ -102,24 +108,67 @@ def _valid(progress: Progress) -> list[CaseRun]:
     return [case_run for case_run in progress.case_runs if case_run.result.verdict == "valid"]
 
 
+def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
+    """Return the groups of faults that were on together in a valid run, each with the seconds of its first.
+
+    Of dense faults only those count that were seen to take effect, and they have no groups in the plan.
+    """
+    if not case_run.case.is_dense:
+        return [
+            ([fault.fault for fault in each.faults], each.faults[0].lasts) for each in case_run.case.episodes
+        ]
+    seen = [each for each in case_run.occurrences if each.get("took_effect", True) and each["ended"]]
+    return [
+        ([one["fault"], other["fault"]], one["ended"] - one["began"])
+        for one in seen
+        for other in seen
+        if other["began"] <= one["began"] < other["ended"]
+    ]
+
+
 def _fault_counts(space: Space, case_runs: Sequence[CaseRun]) -> dict[str, int]:
-    episodes = (episode for case_run in case_runs for episode in case_run.case.episodes)
-    counts = Counter(fault.fault for episode in episodes for fault in episode.faults)
-    return {space.title(name): counts[name] for name in space.faults}
+    counts: Counter[str] = Counter()
+    for case_run in case_runs:
+        if case_run.case.is_dense:
+            counts.update(each["fault"] for each in case_run.occurrences if each.get("took_effect", True))
+        else:
+            counts.update(fault.fault for episode in case_run.case.episodes for fault in episode.faults)
+    return {space.title(name): counts[name] for name in (*space.faults, *filter(counts.get, space.weather))}
+
+
+def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
+    """Return what a run calls `not_tested`, for all valid runs together."""
+    hit = {(fault, role) for each in valid for fault, roles in each.hit.items() for role in roles}
+    lists = [each.not_tested for each in valid if each.not_tested]
+    spared = {
+        (fault, role) for each in lists for fault, roles in each["roles"].items() for role in roles
+    } - hit
+    unused = Counter(name for each in lists for name in each["faults"])
+    return {
+        "faults": [name for name, runs in unused.items() if runs == len(lists)],
+        "roles": {fault: sorted(role for of, role in spared if of == fault) for fault, _ in sorted(spared)},
+        "values": list(dict.fromkeys(kind for each in lists for kind in each["values"])),
+    }
+
+
+def _members(space: Space, nodes: str | None) -> Sequence[Member]:
+    return (
+        space.rooms[nodes][0].cluster.members
+        if nodes in space.rooms
+        else read_members(space.system, nodes or "")
+    )
 
 
 def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
     """Count what the valid runs tried, and what all runs showed."""
     valid = _valid(progress)
-    episodes = [episode for case_run in valid for episode in case_run.case.episodes]
-    lengths = [episode.faults[0].lasts for episode in episodes]
-    pairs = {frozenset(pair) for episode in episodes for pair in combinations(episode.names, 2)}
+    groups = [group for case_run in valid for group in _tested(case_run)]
+    lengths = [seconds for _, seconds in groups]
+    pairs = {frozenset(pair) for names, _ in groups for pair in combinations(names, 2)}
     sorts = Counter(feature.sort for feature in progress.seen)
     return {
         "workloads": dict(Counter(case_run.case.workload for case_run in valid)),
-        "nodes": dict(
-            Counter(str(len(space.rooms[case_run.case.nodes][0].cluster.members)) for case_run in valid)
-        ),
+        "nodes": dict(Counter(str(len(_members(space, each.case.nodes))) for each in valid)),
         "settings": dict(Counter(name for case_run in valid for name in case_run.case.settings)),
         "heavy_load": sum(case_run.case.is_heavy for case_run in valid),
         "faults": _fault_counts(space, valid),
@@ -137,5 +186,7 @@ def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
         "crash_points_hit": sum(point.hit > 0 for point in progress.points.values()),
         "leader_changes": sum(case_run.leader_changes for case_run in progress.case_runs),
         "assertions": assertions_in(progress.seen),
+        "not_tested": _not_tested(valid),
+        "left_out": progress.left_out,
         "last_new_run": progress.last_new,
     }

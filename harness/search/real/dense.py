@@ -1,0 +1,174 @@
+"""The simulator's cases, carried out on processes. It takes nodes that report their effects to our runtime.
+
+The simulated search finds far more than faults that wait for a recovery each. Its clusters are small, its
+thresholds low and its keys few, and its faults overlap or strike right after a rare message. Processes can
+have all that as it is. What only a simulator has becomes faults:
+
+    the network and the disks     a fault on all nodes for the whole run
+    a crash point                 a fault with a trigger
+    the adversary's old messages  duplicates and reordered messages that are seconds late
+    its partitions by phase       a node is cut off right after the first message of a phase
+
+A simulated node computes in no time, but a real one may fall behind for good under impatient clients and
+tiny batches. So such a case tests only safety. Some cases have the usual settings and a calm load instead,
+and must recover like any run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.external import External
+from splitbrain.systems.program import Program
+
+from ...backends.capabilities import FOREIGN, STEPS, can
+from ...faults.plan import PlannedFault, Trigger
+from ...faults.targets import split_aim
+from ..generate.cases import draw, surveyed
+from ..generate.chases import draw_chase, has_chase
+from ..generate.distributions import draws
+from ..generate.space import Limits
+from .cases import DENSE, Case, Episode, Load
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...backends.sim.environment import Interference
+    from ...spec.run_spec import RunSpec
+    from ..generate.distributions import Draws
+    from .space import Space
+
+DEAR = frozenset({"clocks", "disks"})
+"""These capabilities cost a run a compiler, or a process for each disk: as much as all else together."""
+DEAR_PERIOD = 4
+"""Only one case in so many keeps the faults that need them."""
+CALM_PERIOD, CALM_RATE, CALM_CLIENTS = 4, 30.0, 6
+"""One case in so many is calm, with at most this many operations a second and clients."""
+SLOW_NETWORK, SLOW_DISK = SECOND // 200, SECOND // 100
+"""Processes take about this long by themselves."""
+LATENESS = (0.1, 3.0)
+"""The range of seconds by which old messages may be late."""
+
+
+def has_dense_cases(space: Space) -> bool:
+    """Return whether a system's nodes are plain ones of our runtime, whose effects a trigger can wait for."""
+    system = space.system
+    is_plain = not any(issubclass(role.node, External | Program) for role in system.roles.values())
+    is_aimed = any(split_aim(name)[1] for name in space.faults)
+    return (
+        can(system, STEPS) and not can(system, FOREIGN) and is_plain and bool(space.faults) and not is_aimed
+    )
+
+
+class DenseCases:
+    """Makes the case of any seed. It first simulates a few runs, to learn which effects the nodes have."""
+
+    def __init__(self, space: Space) -> None:
+        fixed, self._faults = space.fixed, {**space.weather, **space.faults}
+        limits = Limits(fixed.nodes, fixed.workload, tuple(self._faults), fixed.promises, fixed.settings)
+        self._simulated = surveyed(fixed.system, (), limits)
+        # A seeded bug brings the settings under which its own plan works. A search doesn't know them.
+        usual = space.usual[space.workloads[0]].spec
+        self._timeout = usual.operation_timeout
+        self._defaults = {
+            name: value for name, value in space.system.settings.items() if name in usual.settings
+        }
+
+    def case(self, seed: int, seconds: float) -> Case:
+        """Return the case of a seed, cut short after some seconds."""
+        simulated, random = self._simulated, draws(seed, "processes")
+        is_chase = has_chase(simulated, seed)
+        spec = draw_chase(simulated, seed) if is_chase else draw(simulated, seed)
+        duration = round(min(spec.plan.duration, seconds), 3)
+        faults = [*spec.plan.faults, *_crash_points(spec), *self._environment(spec, random)]
+        kept = [
+            replace(fault, when=_until(fault.when, duration))
+            for fault in faults
+            if fault.instant < duration and self._may_have(fault.fault, seed, len(spec.members))
+        ]
+        load = Load(
+            duration,
+            spec.rate,
+            spec.concurrency,
+            spec.operation_timeout,
+            spec.workload_options,
+            is_harsh=True,
+        )
+        settings = {**self._defaults, **spec.settings}
+        if seed % CALM_PERIOD == CALM_PERIOD - 1:
+            rate, clients = min(spec.rate, CALM_RATE), min(spec.concurrency, CALM_CLIENTS)
+            load = load._replace(
+                rate=rate, concurrency=clients, operation_timeout=self._timeout, is_harsh=False
+            )
+            settings = {**self._defaults, **simulated.settings}
+        sizes = Counter(member.role for member in spec.members)
+        return Case(
+            seed,
+            spec.workload,
+            ",".join(
+                f"{role}={sizes[role] // each.groups}" for role, each in simulated.described.roles.items()
+            ),
+            settings,
+            is_heavy=False,
+            episodes=(Episode(tuple(kept), DENSE),) if kept else (),
+            load=load,
+        )
+
+    def _may_have(self, name: str, seed: int, nodes: int) -> bool:
+        fault = self._faults.get(name)
+        if fault is None or fault.minimum_nodes > nodes:
+            return False
+        return DEAR.isdisjoint(fault.asks) or seed % DEAR_PERIOD == 1
+
+    def _environment(self, spec: RunSpec, random: Draws) -> Iterator[PlannedFault]:
+        network, disk, duration = spec.environment.network, spec.environment.disk, spec.plan.duration
+        rules: Sequence[Interference] = network.adversary.rules if network.adversary else ()
+        actions = {rule.action for rule in rules}
+
+        def throughout(fault: str, **parameters: Any) -> PlannedFault:
+            return PlannedFault("", fault, duration, 0.0, target="all", parameters=parameters)
+
+        if network.latency > SLOW_NETWORK or "delay" in actions:
+            delay = max(network.latency / SECOND, random.spread(0.005, 0.05))
+            yield throughout("slow", delay=round(delay, 4), jitter=round(delay, 4))
+        if network.loss or "drop" in actions:
+            yield throughout("lossy", loss=network.loss or round(random.uniform(0.1, 0.4), 2))
+        # A duplicate that comes late is out of order too.
+        late = {"lateness": round(random.spread(*LATENESS), 3)} if "reorder" in self._faults else {}
+        if network.duplicate or "copy" in actions:
+            yield throughout("duplicate", probability=round(random.uniform(0.3, 1.0), 2), **late)
+        if network.reorder or spec.overrides or actions & {"hold", "save"}:
+            yield throughout("reorder", probability=round(random.spread(0.05, 0.4), 2), **late)
+        if disk.sync >= SLOW_DISK:
+            yield throughout("slow-disk", delay=round(disk.sync / SECOND, 4))
+        if phases := [rule for rule in rules if rule.action == "minority"]:
+            yield from _interrupted_phases(phases, random, duration)
+
+
+def _crash_points(spec: RunSpec) -> Iterator[PlannedFault]:
+    for point in spec.crash_points:
+        if point.label != "sync":  # only the simulator can stop between a sync and its report
+            when = Trigger(point.label, node=point.node, skip=point.ordinal)
+            fault = "power-cut" if point.power else "kill"
+            yield PlannedFault("", fault, round(point.lasts / SECOND, 4), when=when, target="triggered")
+
+
+def _interrupted_phases(
+    phases: Sequence[Interference], random: Draws, duration: float
+) -> Iterator[PlannedFault]:
+    """Again and again, cut a node off as soon as it has sent one message of a phase."""
+    at = random.uniform(0.0, 0.5)
+    while at < duration:
+        rule = random.weighted([(each, each.share) for each in phases])
+        lasts = round(rule.longest / SECOND * random.uniform(0.5, 1.0), 4)
+        when = Trigger(f"send {rule.type}", after=round(at, 4), skip=random.randrange(2))
+        yield PlannedFault("", "partition", lasts, None, when, "triggered", {"shape": "one-node"})
+        at += lasts * random.uniform(0.5, 1.5)
+
+
+def _until(when: Trigger | None, end: float) -> Trigger | None:
+    return replace(when, until=min(when.until, end)) if when and when.until else when
