@@ -65,6 +65,14 @@ class UndecidedError(Exception):
     exit_code = UNKNOWN
 
 
+class HostsAwayError(UndecidedError):
+    """Some hosts can't be used at the moment. `away` says of each why not."""
+
+    def __init__(self, sentence: str, away: dict[str, str] | None = None) -> None:
+        super().__init__(sentence)
+        self.away = away or {}
+
+
 class HarnessError(Exception):
     """The harness failed: the cluster never became ready, or an internal error occurred. Exit 70."""
 

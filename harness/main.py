@@ -14,7 +14,7 @@ import signal
 import sys
 from typing import TYPE_CHECKING, Any
 
-from .errors import HARNESS, UNKNOWN, USAGE, VALID, UnavailableFaultError
+from .errors import HARNESS, UNKNOWN, USAGE, VALID, HostsAwayError, UnavailableFaultError
 from .support.state import undo_folder
 from .support.terminal import filtered_output
 
@@ -69,6 +69,8 @@ def _main(words: Sequence[str]) -> int:
         sentence, code = _run(words)
     except UnavailableFaultError as error:
         sentence, code, fields = str(error), USAGE, {"lacks": error.lacks, "why": error.why}
+    except HostsAwayError as error:
+        sentence, code, fields = str(error), UNKNOWN, {"away": error.away}
     except KeyboardInterrupt:
         sentence, code = "Interrupted.", UNKNOWN
     except MemoryError:
@@ -108,7 +110,7 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
         command_path = context.command_path if context else "splitbrain"
         said = " ".join(error.format_message().split()).removesuffix(".")
         return f"{said} (see {command_path} --help)", USAGE
-    except UnavailableFaultError:
+    except (UnavailableFaultError, HostsAwayError):
         raise
     except (UsageError, UndecidedError, HarnessError) as error:
         return str(error), error.exit_code

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..backends.hosts.failures import refuse
 from ..findings.catalog import CLOSED
 from ..plugins import registry
 from .retests import due_retests
@@ -20,7 +21,7 @@ def outline_of(campaign: Campaign) -> dict[str, Any]:
     """Return the tests of a campaign, and the findings that it would replay.
 
     Raises:
-        UsageError: `findings.toml` is invalid.
+        UsageError: `findings.toml` is invalid, or a host is wrong.
     """
     tests = [test for test in campaign.tests if not test.canary]
     weights = sum(test.weight for test in tests)
@@ -30,7 +31,7 @@ def outline_of(campaign: Campaign) -> dict[str, Any]:
         "canaries": [_described(test) for test in campaign.tests if test.canary],
         "replays": [due.finding.id for due in due_retests(campaign) if due.finding.state not in CLOSED],
         "resumes": campaign.folder.name if campaign.goes_on else None,
-        "warnings": list(_warnings(campaign.plan, campaign.tests)),
+        "warnings": [*_warnings(campaign.plan, campaign.tests), *_about_hosts(campaign.tests)],
     }
 
 
@@ -47,3 +48,17 @@ def _warnings(plan: Plan, tests: Sequence[Test]) -> Iterator[str]:
     seconds = sum(Share(test, 1).each for test in tests)
     if plan.hours is not None and 3600 * plan.hours < seconds:
         yield f"One run of each test and canary takes about {seconds:.0f} s, more than `hours` allows."
+
+
+def _about_hosts(tests: Sequence[Test]) -> Iterator[str]:
+    """Look the hosts up as a run does, but log in to none. Raises UsageError if one can't work."""
+    groups = {test.hosts for test in tests if test.hosts}
+    if not groups:
+        return
+    from ..backends.hosts.ssh import find  # noqa: PLC0415  few campaigns have hosts
+
+    failures = {name: failure for hosts in groups for name, failure in find(hosts)[1].items()}
+    if wrong := {name: failure for name, failure in failures.items() if not failure.passing}:
+        raise refuse(wrong)
+    yield from (f"{name}: {failure}" for name, failure in failures.items())
+    yield "No host was logged in to. `splitbrain hosts check` tries that."

@@ -3,39 +3,39 @@
 from __future__ import annotations
 
 import datetime as dt
-import glob
-import json
 import shutil
 from collections import Counter
-from collections.abc import Callable, Mapping
 from contextlib import closing
 from pathlib import Path
-from time import monotonic, sleep, time_ns
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from time import monotonic, time_ns
+from typing import TYPE_CHECKING, NamedTuple
 
-from msgspec import Struct
 from msgspec.structs import replace
 
 from ..compat.guided import remark_on_guided_campaign
-from ..compat.versions import version_of
+from ..errors import HostsAwayError
 from ..plugins import registry
 from ..plugins.revisions import revision_of
-from ..store.directory import RunDirectory, move_run
+from ..store.directory import RunDirectory
 from ..store.index import Index, Query
-from ..support.typed_json import from_json, load_json, load_text, replace_file, to_json
+from ..support.typed_json import load_text
 from .changes import keep_changes
 from .cluster import RECONNECT_SECONDS, Cluster, ClusterLostError
 from .journal import CAMPAIGNS, Journal, read_runs
+from .leftovers import WORK, inherit, move_to, place_of, rescue
+from .outages import HOST_WAIT_SECONDS, HostLostError, Outages
 from .plan import Plan, Test, read_plan
-from .retests import due_retests, replay_finding
+from .record import Record, has_ended, last_campaign_of, path_from_store, read_record, write_record
+from .retests import Tried, due_retests, replay_finding
 from .runs import Runs
 from .schedule import Schedule
 from .this_machine import ThisMachine
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
     from ..store.run_journals import Run
 
-RECORD = "campaign.json"
 MAX_RUNS_KEPT_PER_FINDING = 100
 """Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""
 MIN_RUNS_KEPT_PER_NIGHT = 3
@@ -44,24 +44,6 @@ STAMP = "%Y-%m-%dT%H-%M-%S"
 
 SEEDS_A_DAY = 1_000_000
 """Seeds begin with the date, so that nights differ where each begins with an empty store, as in CI."""
-
-
-class Record(Struct, frozen=True, kw_only=True):
-    """The choices that were fixed when a campaign began."""
-
-    version: Literal[1] = 1
-    plan: str
-    """The text of the plan."""
-    source: str
-    """The path of the plan."""
-    first: int
-    """The first seed."""
-    revisions: Mapping[str, str]
-    """The revision of each system."""
-    started: str
-    ended: str | None = None
-    before: str | None = None
-    """The name of the plan's campaign before this one."""
 
 
 class Campaign(NamedTuple):
@@ -95,12 +77,15 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     revisions = {name: revision_of(system) for name, system in systems.items()}
     text, remark = load_text(path, "The campaign file"), ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
-    last = last_campaign(path.stem, store)
+    last, file = last_campaign_of(path, text, store), path_from_store(path, store)
     if last is not None:
-        record = _read_record(last)
-        if record.ended is None and record.plan == text and record.revisions == revisions:
-            return Campaign(last, store, record, plan, tests, goes_on=True)
-        if record.ended is None:
+        record = read_record(last)
+        # Systems are named by their absolute paths, which differ between the checkouts of a job.
+        has_same_code = list(record.revisions.values()) == list(revisions.values())
+        if not has_ended(last, record):
+            if record.plan == text and has_same_code:
+                record = replace(record, source=str(path), file=file, revisions=revisions, ended=None)
+                return Campaign(last, store, record, plan, tests, goes_on=True)
             changed = "its file" if record.plan != text else "a system under test"
             remark = f"{last.name} was interrupted, but is not resumed because {changed} has changed."
         if plan.seed is None:
@@ -111,35 +96,15 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     record = Record(
         plan=text,
         source=str(path),
+        file=file,
         first=first,
         revisions=revisions,
         started=started,
         before=last.name if last else None,
     )
-    folder = store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}"
+    while (folder := store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}").exists():
+        now += dt.timedelta(seconds=1)
     return Campaign(folder, store, record, plan, tests, goes_on=False, remark=remark)
-
-
-def last_campaign(name: str, store: Path) -> Path | None:
-    """Return the folder of the newest campaign of a plan."""
-    folders = [path.parent for path in (store / CAMPAIGNS).glob(f"*/{RECORD}")]
-    return max((each for each in folders if each.name.split("-", 5)[5:] == [name]), default=None)
-
-
-def finished_before(store: Path, moment: str) -> list[Path]:
-    """Return the folders of the campaigns that were summed up, and had ended before a moment."""
-    folders = (path.parent for path in (store / CAMPAIGNS).glob("*/summary.json"))
-    return [
-        each
-        for each in folders
-        if (each / RECORD).is_file() and (_read_record(each).ended or moment) < moment
-    ]
-
-
-def _read_record(folder: Path) -> Record:
-    document = load_json(folder / RECORD, "The record")
-    version_of(document, 1, folder / RECORD)
-    return from_json(Record, document, str(folder / RECORD))
 
 
 def conduct(
@@ -149,9 +114,12 @@ def conduct(
     cluster: str | None = None,
     progress: Callable[[Schedule, Run | None], object],
     cluster_wait: float = RECONNECT_SECONDS,
+    host_wait: float = HOST_WAIT_SECONDS,
     tell: Callable[[str], object] = lambda _: None,
 ) -> Schedule:
     """Replay the open findings, and execute the remaining runs. After an interrupt it can resume.
+
+    The campaign has ended only once `results.finish` has written its reports.
 
     Args:
         campaign: the campaign.
@@ -159,65 +127,95 @@ def conduct(
         cluster: the address of a Dask scheduler whose workers are used instead.
         progress: is called with None at the start, and then with each run.
         cluster_wait: seconds to wait for a lost scheduler or last worker, before stopping cleanly.
-        tell: gets a message for each replay, and when the cluster is lost.
+        host_wait: the same for a host of a real run.
+        tell: gets a message for each replay, and when the cluster or a host is lost.
 
     Raises:
         UsageError: its folder can't be written, or another process is running it.
         UndecidedError: the disk is full.
     """
-    record, work = campaign.record, campaign.folder / "work"
-    runs = Runs(campaign.tests, record.first, record.revisions, work)
-    with (
-        Journal(campaign.folder) as journal,
-        closing(
-            Cluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
-        ) as machines,
-    ):
+    record, folder = campaign.record, campaign.folder
+    runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK)
+    with Journal(folder) as journal:
         if not campaign.goes_on:
-            keep_record(campaign)
-            before = campaign.folder.with_name(record.before) if record.before else None
-            keep_changes({test.system for test in campaign.tests if not test.canary}, campaign.folder, before)
-        clear(work)
-        is_stopped = not _replay_findings(campaign, tell)
-        schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
-        kept = _kept_on_earlier_nights(campaign.store)
-        for run in read_runs(campaign.folder):
-            schedule.over(run, before=True)
-            kept.update(run.findings)
-        if is_stopped:
-            schedule.stopped = True
-            return schedule
-        progress(schedule, None)
-        try:
-            while (simulated := schedule.turn()) is not None:
-                carry_out = machines.simulated if simulated else machines.real
-                for done in carry_out(schedule.numbers(simulated=simulated)):
-                    kept.update(done.findings)
-                    rarest = min((kept[finding] for finding in done.findings), default=0)
-                    run = keep(campaign, done, often=rarest > MAX_RUNS_KEPT_PER_FINDING)
-                    journal.append(run)
-                    schedule.over(run)
+            _begin(campaign)
+        keep_record(campaign)
+        rescue(folder, campaign.store, journal)
+        outages = Outages(folder, host_wait, tell)
+        with closing(
+            Cluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
+        ) as machines:
+            schedule = _schedule(campaign, machines)
+            try:
+                _replay_findings(campaign, outages, tell)
+                schedule = _schedule(campaign, machines)  # replays don't count towards its time
+                progress(schedule, None)
+                for run in _carry_out(campaign, schedule, machines, journal, outages):
                     progress(schedule, run)
-        except KeyboardInterrupt:
-            schedule.stopped = True
-        except ClusterLostError as error:
-            schedule.stopped, schedule.why_stopped = True, str(error)
-        else:
-            ended = dt.datetime.now(dt.UTC).isoformat(timespec="seconds")
-            keep_record(campaign._replace(record=replace(record, ended=ended)))
-    clear(work)
+            except KeyboardInterrupt:
+                schedule.stopped = True
+            except (ClusterLostError, HostLostError) as error:
+                schedule.stopped, schedule.why_stopped = True, str(error)
+        rescue(folder, campaign.store, journal)
     return schedule
 
 
-def _replay_findings(campaign: Campaign, tell: Callable[[str], object]) -> bool:
-    """Replay the findings of earlier nights; return False if that is interrupted."""
-    try:
-        for due in due_retests(campaign):
-            if night := replay_finding(campaign.store, due, campaign.folder.name, tell):
-                tell(f"{night.finding}: {night.words}")
-    except KeyboardInterrupt:
-        return False
-    return True
+def _begin(campaign: Campaign) -> None:
+    """Take over from the campaign before: what it found and never reported, and its code."""
+    record, folder = campaign.record, campaign.folder
+    before = folder.with_name(record.before) if record.before else None
+    if before is not None:
+        inherit(before, folder, campaign.store, record.started)
+    keep_record(campaign)
+    keep_changes({test.system for test in campaign.tests if not test.canary}, folder, before)
+
+
+def _schedule(campaign: Campaign, machines: Cluster | ThisMachine) -> Schedule:
+    schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
+    for run in read_runs(campaign.folder):
+        schedule.over(run, before=True)
+    return schedule
+
+
+def _replay_findings(campaign: Campaign, outages: Outages, tell: Callable[[str], object]) -> None:
+    """Replay the findings of earlier nights. Raises HostLostError if a host stays away."""
+    waiting, tried = due_retests(campaign), Tried()
+    while waiting:
+        due = waiting[0]
+        try:
+            night = replay_finding(campaign.store, due, campaign.folder.name, tell, tried)
+        except HostsAwayError as error:
+            outages.wait(error.away, error.away)
+            continue
+        if night:
+            tell(f"{night.finding}: {night.words}")
+        del waiting[0]
+
+
+def _carry_out(
+    campaign: Campaign,
+    schedule: Schedule,
+    machines: Cluster | ThisMachine,
+    journal: Journal,
+    outages: Outages,
+) -> Iterator[Run]:
+    """Make the remaining runs, and yield each once it is on record."""
+    kept = _kept_on_earlier_nights(campaign.store)
+    kept.update(finding for run in read_runs(campaign.folder) for finding in run.findings)
+    while (simulated := schedule.turn()) is not None:
+        carry_out = machines.simulated if simulated else machines.real
+        for done in carry_out(schedule.numbers(simulated=simulated)):
+            hosts = [host.name for host in campaign.tests[schedule.test_of(done.number)].hosts]
+            if hosts and outages.spoiled(done, hosts):
+                schedule.give_back(done.number)
+                if done.where:
+                    shutil.rmtree(done.where, ignore_errors=True)
+                continue
+            kept.update(done.findings)
+            rarest = min((kept[finding] for finding in done.findings), default=0)
+            run = keep(campaign, done, often=rarest > MAX_RUNS_KEPT_PER_FINDING, record=journal.append)
+            schedule.over(run)
+            yield run
 
 
 def _kept_on_earlier_nights(store: Path) -> Counter[str]:
@@ -229,34 +227,22 @@ def _kept_on_earlier_nights(store: Path) -> Counter[str]:
     return Counter({finding: min(count, most) for (finding,), count in counts.items()})
 
 
-def keep(campaign: Campaign, run: Run, *, often: bool) -> Run:
+def keep(
+    campaign: Campaign, run: Run, *, often: bool, record: Callable[[Run], object] = lambda _: None
+) -> Run:
     """Move the directory of a finished run into the store, or delete it if its finding is seen `often`.
 
-    Its name follows from the run's number. So if the campaign is killed between the move and the journal
-    line, the directory is replaced when that run is repeated.
+    `record` gets the result before that, so that a kill can't leave a failure that is on no record.
     """
-    if run.where is None:
-        return run
-    if often:
+    kept = replace(run, where=None if run.where is None or often else place_of(campaign.folder, run))
+    record(kept)
+    if run.where and kept.where:
+        move_to(RunDirectory(Path(run.where)), campaign.store, kept.where)
+    elif run.where:
         shutil.rmtree(run.where, ignore_errors=True)
-        return replace(run, where=None)
-    name = f"{campaign.folder.name}-{run.number}-seed-{run.seed}"
-    moved = move_run(RunDirectory(Path(run.where)), campaign.store, name)
-    return replace(run, where=moved.path.relative_to(campaign.store).as_posix())
-
-
-def clear(work: Path) -> None:
-    """Remove the directories of runs that were in progress when the campaign ended.
-
-    A real run outlives a killed campaign and would disturb new runs, so this waits for it. The workers of
-    simulated runs outlive it too, and remove their own directories while this looks at them.
-    """
-    for path in glob.glob("*/*/*/run.json", root_dir=work):  # noqa: PTH207  Path.glob raises if a folder goes
-        while RunDirectory((work / path).parent).is_going_on():
-            sleep(0.2)
-    shutil.rmtree(work, ignore_errors=True)
+    return kept
 
 
 def keep_record(campaign: Campaign) -> None:
     """Write the record of a campaign atomically."""
-    replace_file(campaign.folder / RECORD, json.dumps(to_json(campaign.record), indent=1) + "\n")
+    write_record(campaign.folder, campaign.record)

@@ -1,11 +1,12 @@
 """The journal of a campaign: one line for each finished run, from which it can resume.
 
 STORE/campaigns/NAME/
-    campaign.json   the plan and the choices fixed at the start (`execute.py`)
+    campaign.json   the plan and the choices fixed at the start (`record.py`)
     runs.jsonl      one `Run` a line, appended when the run ends (`journal_file.py`)
     summary.txt, summary.json, junit.xml, report.html   the results
     sources/, changes/   the systems' code, and what has changed in it since the night before (`changes.py`)
-    work/           directories of runs in progress
+    outages.json    when hosts were away (`outages.py`)
+    work/           directories of runs in progress (`leftovers.py`)
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ from msgspec import Meta, Struct, defstruct, field
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, STEPS, can, is_simulated
-from ..backends.hosts.inventory import NamedHost, read_host
+from ..backends.hosts.inventory import NamedHost, read_host, read_hosts
 from ..errors import UsageError, meant
 from ..limits import TESTS, TIME, Bounds
 from ..plugins import registry
@@ -397,7 +397,7 @@ class _Reader:
         with self._at("tests", number, "promise"):
             promises = find_promises([self._beside(each) for each in _several(entry.promise)])
         with self._at("tests", number, "hosts"):
-            hosts = tuple(map(read_host, _several(entry.hosts)))
+            hosts = tuple(host for each in _several(entry.hosts) for host in self._hosts(each))
         with self._at("tests", number, "bounds"):
             for each in _several(entry.bounds):
                 read_bound(each)
@@ -424,6 +424,12 @@ class _Reader:
             bounds=_several(entry.bounds),
             runs=entry.runs,
         )
+
+    def _hosts(self, text: str) -> tuple[NamedHost, ...]:
+        """Return the host that a text names as `--host` does, or those in a file, as `--hosts` does."""
+        name, file = "".join(text.split()[:1]), self._path.parent / text
+        is_file = os.path.isfile(file) or ("/" in name and "://" not in name)  # noqa: PTH113  it never raises
+        return read_hosts(file) if is_file else (read_host(text),)
 
     def _word(self, name: str, word: str | None) -> Any:
         """Convert a value from the plan to the form that a `Test` holds."""

@@ -6,6 +6,7 @@ A crash or hang of that process only becomes a line in the journal.
 from __future__ import annotations
 
 import dataclasses
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -14,18 +15,19 @@ from ..backends.capabilities import STEPS, can
 from ..findings.fingerprint import fingerprints
 from ..plugins import registry
 from ..runner.prepare import RunOptions, prepare
+from ..runner.unfinished import with_what_was_recorded
 from ..search.real.random_cases import case_of
 from ..search.real.runs import write_plan
 from ..search.real.space import open_space
 from ..spec.options import run_words
+from ..spec.record import stored_record
+from ..store.directory import RunDirectory
 from ..store.run_journals import FAILED, Run
 from ..support.server_settings import names_running_system, skip_idle_seconds
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from .plan import Test
 
 
@@ -35,16 +37,24 @@ def deploy_one(test: Test, run: Run, store: Path) -> Run:
     spec = prepare(options).spec
     run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
     longest = spec.plan.duration + spec.plan.recovery + skip_idle_seconds(spec.settings)
-    verdict = Subcommand(run_words(options), store, longest).wait()
+    verdict = with_what_was_recorded(Subcommand(run_words(options), store, longest).wait(), store)
     violations = () if test.canary else verdict.get("violations")
     run = run.with_verdict(verdict, *(finding.id for finding in fingerprints(run.system, violations or ())))
     if run.verdict == FAILED:
-        return run
+        return replace(run, where=verdict.get("run"), away=verdict.get("away", {}))
+    if run.verdict == "unknown" and test.hosts:
+        run = replace(run, away=_lost_hosts(test, RunDirectory(Path(verdict["run"]))))
     measured = {
         bound.measurement: verdict["measurements"].get(bound.measurement)
         for bound in map(read_bound, test.bounds)
     }
     return replace(run, where=None if test.canary else verdict["run"], measured=measured)
+
+
+def _lost_hosts(test: Test, directory: RunDirectory) -> dict[str, str]:
+    outcome = stored_record(directory).outcome
+    words = outcome.lost.split() if outcome else []
+    return {host.name: "it was lost during a run" for host in test.hosts if words[1:3] == ["host", host.name]}
 
 
 def _options(test: Test, seed: int, store: Path) -> RunOptions:

@@ -8,15 +8,19 @@ from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from ..errors import UsageError
 from ..findings.catalog import SMALLEST, Finding, look_up
 from ..findings.nights import FAILING, Night, record_nights
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
+from ..runner.run import interrupts
 from ..store.directory import RunDirectory
 from ..support.typed_json import from_json, replace_file
 from ..web.in_store import write_pages
 from .baseline import keep_baseline
+from .record import SUMMARY, write_record
 from .summary import summarise
 
 if TYPE_CHECKING:
@@ -35,32 +39,50 @@ def finish(
     new_baseline: bool,
     shrink: Shrink,
     tell: Callable[[str], object],
+    junit: Path | None = None,
 ) -> dict[str, Any]:
     """Write the reports of a campaign that ended or was stopped, and return its summary.
 
-    `shrink` gets the store, a finding and seconds; `tell` gets sentences about progress.
+    `shrink` gets the store, a finding and seconds; `tell` gets sentences about progress. `junit` gets a copy
+    of the JUnit report. An interrupt ends only the shrinking.
 
     Raises:
         UsageError: a file can't be written.
     """
     today = datetime.now(UTC).date()
-    summary = summarise(campaign, today, interrupted=schedule.stopped, why=schedule.why_stopped)
-    if not schedule.stopped:
-        if keep_baseline(campaign, renew=new_baseline):
-            tell(f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file.")
-        record_nights(
-            campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
-        )
-        _explain(campaign, summary["findings"], shrink, tell)
-        summary = summarise(campaign, today)  # with the smaller replays
-    for name, text in (
-        ("summary.txt", render_campaign(summary, width=100, verbose=True, colour=False) + "\n"),
-        ("summary.json", json.dumps(summary, indent=1) + "\n"),
-        ("junit.xml", render_campaign_junit(summary)),
-    ):
-        replace_file(campaign.folder / name, text)
-    write_pages(campaign.store, summary)
+    with interrupts() as interrupted:
+        summary = summarise(campaign, today, interrupted=schedule.stopped, why=schedule.why_stopped)
+        if not schedule.stopped:
+            if keep_baseline(campaign, renew=new_baseline):
+                tell(
+                    f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file."
+                )
+            record_nights(
+                campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
+            )
+        _write_summary(campaign, summary, junit)  # in case the shrinking is killed
+    if not schedule.stopped and not interrupted():
+        try:
+            _explain(campaign, summary["findings"], shrink, tell)
+        except KeyboardInterrupt:
+            tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
+    with interrupts():
+        if not schedule.stopped:
+            summary = summarise(campaign, today)  # with the smaller replays
+            _write_summary(campaign, summary, junit)
+        write_pages(campaign.store, summary)
+        if not schedule.stopped:
+            ended = datetime.now(UTC).isoformat(timespec="seconds")
+            write_record(campaign.folder, replace(campaign.record, ended=ended))
     return summary
+
+
+def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path | None) -> None:
+    text = render_campaign(summary, width=100, verbose=True, colour=False)
+    replace_file(campaign.folder / "summary.txt", text + "\n")
+    replace_file(campaign.folder / SUMMARY, json.dumps(summary, indent=1) + "\n")
+    for file in filter(None, (campaign.folder / "junit.xml", junit)):
+        replace_file(file, render_campaign_junit(summary))
 
 
 def _explain(

@@ -8,13 +8,15 @@ finding is never called gone, but "not seen in N tries".
 from __future__ import annotations
 
 import tempfile
+from collections.abc import Mapping
+from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
-from ..errors import HarnessError, UndecidedError, UsageError, writing
+from ..errors import HarnessError, HostsAwayError, UndecidedError, UsageError, writing
 from ..findings.catalog import CLOSED, SMALLEST, Finding, failing_change, findings_of_store
 from ..findings.fingerprint import fingerprint, fingerprints
 from ..findings.nights import Night, read_nights, record_nights
@@ -26,13 +28,16 @@ from ..replay.regression import retest
 from ..report.findings import folder_of
 from ..report.simulated_failure import write_failure
 from ..runner.prepare import prepare, prepare_again
+from ..runner.unfinished import scratch_store, with_what_was_recorded
 from ..simulation.stored_run import keep_case
 from ..spec.record import read_record
 from ..store.directory import RunDirectory, move_run
 from ..support.subcommand import Subcommand
+from .journal import CAMPAIGNS
+from .leftovers import WORK
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ..spec.run_spec import RunSpec
     from .execute import Campaign
@@ -43,6 +48,10 @@ CLOSED_CPU_SECONDS = 2.0
 """For a finding that is gone or fixed. Only a failure is news then, and most show in the first run."""
 TARGET_SETTINGS = ("server.at", "server.commands")
 """They say which running system a run contacts, and what it does to that."""
+
+
+Tried = dict[str, list[Mapping[str, Any]]]
+"""The verdicts of the replays of each real run, by its specification."""
 
 
 class Retest(NamedTuple):
@@ -81,12 +90,19 @@ def due_retests(campaign: Campaign) -> list[Retest]:
 
 
 def replay_finding(
-    store: Path, due: Retest, campaign: str = "", tell: Callable[[str], object] = lambda _: None
+    store: Path,
+    due: Retest,
+    campaign: str = "",
+    tell: Callable[[str], object] = lambda _: None,
+    tried: Tried | None = None,
 ) -> Night | None:
     """Replay a finding, and record and return what it showed. None: it was closed, and stays so.
 
+    One real run may have several findings. Calls that share `tried` replay its plan only once.
+
     Raises:
         UsageError: the store can't be written.
+        HostsAwayError: in a campaign, which can wait for them.
     """
     finding = due.finding
     started = datetime.now(UTC).isoformat(timespec="milliseconds")
@@ -94,8 +110,13 @@ def replay_finding(
     if finding.state not in CLOSED:
         tell(f"Replaying {finding.id}")
     try:
-        night = (_simulated if finding.is_simulated else _real)(store, due, night)
+        if finding.is_simulated:
+            night = _simulated(store, due, night)
+        else:
+            night = _real(store, due, night, Tried() if tried is None else tried)
     except (UsageError, UndecidedError, HarnessError) as error:  # the other findings still get their turn
+        if campaign and isinstance(error, HostsAwayError):
+            raise
         night = replace(night, reason=str(error))
     if finding.state in CLOSED and not night.showed:
         return None
@@ -143,28 +164,59 @@ def _nearest(case: RunSpec, tests: Sequence[Test]) -> str:
     )
 
 
-def _real(store: Path, due: Retest, night: Night) -> Night:
+def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
     finding = due.finding
     run = folder_of(finding) or finding.replay
     spec = read_record(RunDirectory(run)).spec
     if due.tests and not any(_is_within(spec, test) for test in due.tests):
         raise UsageError("No test of the campaign has the code, backend, hosts and endpoints of its run.")
     night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
-    words = ["replay", str(run), *allowing(spec.endpoints.values() if due.tests else allowed_urls())]
-    longest = spec.plan.duration + spec.plan.recovery + spec.skip_idle / 1e9
-    passed, why = 0, ""
-    for tries in range(1, REAL_TRIES + 1):
-        with writing(store), tempfile.TemporaryDirectory(prefix=".replay-", dir=store) as work:
-            verdict = Subcommand(words, Path(work), longest).wait()
-            if violations := verdict.get("violations"):
-                made = RunDirectory(Path(verdict["run"]))
-                kept = move_run(made, store, f"{made.path.name}-replay")
-                showed = [each.id for each in fingerprints(finding.system, violations)]
-                kinds = [each["kind"] for each in violations]
-                return _failed(replace(night, tries=tries), finding, kinds, showed, kept)
-        passed, why = passed + (verdict["valid"] is True), verdict["reason"]
+    if repr(spec) not in tried:
+        words = ["replay", str(run), *allowing(spec.endpoints.values() if due.tests else allowed_urls())]
+        with _scratch(store, night.campaign) as work:
+            verdicts = tried[repr(spec)] = list(_tries(words, spec, work))
+            if verdicts[-1]["valid"] is False:
+                record_nights(store, [_after(verdicts, finding, night)])  # before its run leaves `work`
+                made = RunDirectory(Path(verdicts[-1]["run"]))
+                move_run(made, store, _kept(made).path.name)
+    return _after(tried[repr(spec)], finding, night)
+
+
+def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
+    """Return a folder for the runs of a replay. A campaign looks after its own (`leftovers.py`)."""
+    if not campaign:
+        return scratch_store(store, "replay")
+    work = store / CAMPAIGNS / campaign / WORK
+    with writing(work):
+        work.mkdir(parents=True, exist_ok=True)
+        return nullcontext(Path(tempfile.mkdtemp(prefix="replay-", dir=work)))
+
+
+def _tries(words: Sequence[str], spec: RunSpec, work: Path) -> Iterator[Mapping[str, Any]]:
+    """Yield the verdicts of some replays, up to the first that fails. Raises HostsAwayError."""
+    for number in range(REAL_TRIES):
+        store = work / str(number)
+        verdict = with_what_was_recorded(Subcommand(words, store, spec.longest_seconds).wait(), store)
+        if verdict.get("away"):
+            raise HostsAwayError(verdict["reason"], verdict["away"])
+        yield verdict
+        if verdict["valid"] is False:
+            return
+
+
+def _kept(made: RunDirectory) -> RunDirectory:
+    return RunDirectory(made.path.with_name(f"{made.path.name}-replay"))
+
+
+def _after(verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night) -> Night:
+    """Return what the replays of a plan say about one of its findings."""
+    last, passed = verdicts[-1], sum(each["valid"] is True for each in verdicts)
+    if last["valid"] is False:
+        showed = [each.id for each in fingerprints(finding.system, last["violations"])]
+        kinds, kept = [each["kind"] for each in last["violations"]], _kept(RunDirectory(Path(last["run"])))
+        return _failed(replace(night, tries=len(verdicts)), finding, kinds, showed, kept)
     if not passed:
-        return replace(night, reason=f"None of {REAL_TRIES} replays had a verdict: {why}")
+        return replace(night, reason=f"None of {REAL_TRIES} replays had a verdict: {last['reason']}")
     reason = "A real run repeats its faults but not its timing, so the bug may still be there."
     return replace(night, change="not seen", tries=passed, reason=reason)
 

@@ -112,6 +112,14 @@ class Schedule:
         else:
             share.under_way -= 1
 
+    def give_back(self, number: int) -> None:
+        """Let a run that was handed out be made again."""
+        share, place = self.shares[self.test_of(number)], number // len(self.shares)
+        share.under_way -= 1
+        share.done.update(range(place + 1, share.next_place))
+        share.done.discard(place)
+        share.next_place = min(place, share.next_place)
+
     def numbers(self, *, simulated: bool) -> Iterator[int]:
         """Yield runs of one sort for as long as it is their turn."""
         while (share := self._neediest()) is not None and share.test.shares_machine == simulated:

@@ -25,9 +25,11 @@ from ..search.task import Task
 from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED, Run, share_under_faults
+from ..support.typed_json import to_json
 from ..verdict import Cause
 from .baseline import judge_bounds
 from .journal import read_runs
+from .outages import read_outages
 from .triage import CampaignFinding, Subject, subject_of, what_was_found
 
 if TYPE_CHECKING:
@@ -40,6 +42,7 @@ if TYPE_CHECKING:
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 MAX_LISTED_RUNS = 5
 """Maximum number of runs that could not be carried out and are listed individually."""
+MAX_LISTED_OUTAGES = 3
 GONE = "{} failed, but can't be matched with a finding: the files were removed from the store."
 
 
@@ -150,6 +153,9 @@ def summarise(
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if code in (VALID, MISSED):
         reason += _barely_searched([each for each in tests if each.too_few])
+    outages = read_outages(campaign.folder)
+    told = [f"{each}." for each in outages if str(each) not in reason]
+    reason = " ".join([reason, *told[-MAX_LISTED_OUTAGES:]])
     return {
         "version": 1,
         "valid": {INVALID: False, VALID: True, MISSED: True}.get(code, "unknown"),
@@ -167,6 +173,7 @@ def summarise(
         "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
         "findings": [each.to_json() for each in found],
         "bounds": bounds,
+        "outages": to_json(outages),
         "doubts": [doubt.sentence for doubt in doubts],
         "failed": [{"number": each.number, "reason": each.reason} for each in broken[:MAX_LISTED_RUNS]],
         "canaries": [

@@ -12,10 +12,10 @@ import click
 from ..campaign.cluster import RECONNECT_SECONDS
 from ..campaign.dry_run import outline_of
 from ..campaign.execute import conduct, open_campaign
+from ..campaign.outages import HOST_WAIT_SECONDS
 from ..campaign.results import finish
 from ..errors import VALID
-from ..report.campaign import CampaignLine, render_campaign, render_campaign_junit, render_dry_run
-from ..support.typed_json import replace_file
+from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
 from .findings import shrink_finding
 from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
@@ -43,6 +43,13 @@ if TYPE_CHECKING:
     help="Seconds to wait when the scheduler or its last worker is lost.",
 )
 @click.option(
+    "--host-wait",
+    type=BUDGET,
+    default=HOST_WAIT_SECONDS,
+    metavar="S",
+    help="Seconds to wait for an SSH host that is away.",
+)
+@click.option(
     "--new-baseline",
     is_flag=True,
     help="Make this campaign's measurements the baseline for later ones.",
@@ -62,6 +69,7 @@ def campaign(
     new_baseline: bool,
     json_output: bool,
     dry_run: bool = False,
+    host_wait: float = HOST_WAIT_SECONDS,
     junit: Path | None = None,
 ) -> int:
     """Run the tests of the campaign file PLAN.
@@ -97,10 +105,16 @@ def campaign(
 
         jobs = jobs or cores()
         schedule = conduct(
-            opened, jobs=jobs, cluster=cluster, progress=progress, cluster_wait=cluster_wait, tell=line.tell
+            opened,
+            jobs=jobs,
+            cluster=cluster,
+            progress=progress,
+            cluster_wait=cluster_wait,
+            host_wait=host_wait,
+            tell=line.tell,
         )
-    summary = finish(opened, schedule, new_baseline=new_baseline, shrink=shrink_finding, tell=line.tell)
-    if junit is not None:
-        replace_file(junit, render_campaign_junit(summary))
+    summary = finish(
+        opened, schedule, new_baseline=new_baseline, shrink=shrink_finding, tell=line.tell, junit=junit
+    )
     emit(json.dumps(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
     return int(summary["exit_code"])

@@ -190,14 +190,14 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     Exit 1: one that needs attention fails. 2: none fails, but one could not be shown to be gone. 0: all are
     gone, or expected.
     """
-    from ..campaign.retests import Retest, is_worth_replaying, replay_finding  # noqa: PLC0415  it simulates
+    from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding  # noqa: PLC0415  it simulates
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or list(filter(is_worth_replaying, found))
-    nights = []
+    nights, tried = [], Tried()
     for finding in chosen:
         say_which_code(finding.replay)
-        night = replay_finding(store, Retest(finding))
+        night = replay_finding(store, Retest(finding), tried=tried)
         nights += [night] if night else []
         if not json_output:
             emit(

@@ -177,7 +177,7 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
 )
 @click.option("--dry-run", is_flag=True, help="Only count what would be removed.")
 def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run: bool) -> None:
-    """Remove old runs. Invalid and unreadable ones stay, and so does each system's latest.
+    """Remove old runs. Invalid, unreadable and unchecked ones stay, and so does each system's latest.
 
     The journals of old campaigns are reduced to counts.
     """
@@ -191,8 +191,8 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
                 shutil.rmtree(store / each["path"], ignore_errors=True)
         freed = sum(each["bytes"] or 0 for each in chosen)
         if older_than is not None:
-            from ..campaign.execute import finished_before  # noqa: PLC0415  a list of runs needs neither
-            from ..campaign.journal import fold_journal  # noqa: PLC0415  as above
+            from ..campaign.journal import fold_journal  # noqa: PLC0415  a list of runs needs neither
+            from ..campaign.record import finished_before  # noqa: PLC0415  as above
 
             freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
         index.refresh(time.time_ns())
@@ -210,7 +210,16 @@ def _prunable(
         # An unreadable run may be an invalid one, such as from a newer version.
         if each["verdict"] in ("invalid", "running", "damaged") or (store / each["path"]).resolve() in latest:
             continue
+        if _is_unchecked(RunDirectory(store / each["path"])):
+            continue
         old = older_than is not None and (each["started"] or "") < older_than
         if old or (keep_size is not None and total > keep_size):
             total -= each["bytes"] or 0
             yield each
+
+
+def _is_unchecked(run: RunDirectory) -> bool:
+    """Return whether a run was killed with a history that may show a violation."""
+    return (
+        not (run.path / "verdict.json").exists() and run.history.is_file() and run.history.stat().st_size > 0
+    )

@@ -68,6 +68,7 @@ MOVED = {
     "backends.sim.partition_groups:Circle": "backends.sim.partition_groups:PartitionGroup",
     "backends.sim.partition_groups:Circles": "backends.sim.partition_groups:PartitionGroups",
     "campaign.conduct": "campaign.execute",
+    "campaign.execute:finished_before": "campaign.record:finished_before",
     "campaign.found": "campaign.triage",
     "campaign.matrix.searches:Found": "campaign.matrix.searches:BugSearchResult",
     "campaign.triage:Found": "campaign.triage:CampaignFinding",

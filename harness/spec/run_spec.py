@@ -141,6 +141,11 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return dict(zip(self.names, str(self.settings.get("server.at", "")).split(), strict=False))
 
     @property
+    def longest_seconds(self) -> float:
+        """How long its plan may take, without starting the cluster and checking the history."""
+        return self.plan.duration + self.plan.recovery + self.skip_idle / 1e9
+
+    @property
     def skip_idle(self) -> int:
         """How much idle time a wait may skip, in nanoseconds. Raises UsageError if it is no duration."""
         return round(skip_idle_seconds(self.settings) * SECOND)

@@ -91,7 +91,7 @@ class RunDirectory:
         """Write a JSON document of the run atomically, and return its path."""
         target = self.path / name
         target.parent.mkdir(exist_ok=True)
-        temporary = target.with_name(target.name + ".new")
+        temporary = target.with_name(f"{target.name}.{os.getpid()}.new")
         temporary.write_text(json.dumps(document, indent=1, default=str) + "\n", encoding="utf-8")
         temporary.replace(target)
         return target
@@ -142,7 +142,7 @@ def create_run(store: Path, system: str, seed: int, when: datetime) -> RunDirect
             f"{MIN_FREE_BYTES // 1_000_000} MB; free some, or choose another with --store."
         )
     _point_latest(base, path)
-    return RunDirectory(path, _locked(path))
+    return RunDirectory(path, locked(path))
 
 
 def move_run(directory: RunDirectory, store: Path, name: str) -> RunDirectory:
@@ -188,8 +188,8 @@ def withdraw(directory: RunDirectory) -> None:
             (base / "latest").unlink()
 
 
-def _locked(path: Path) -> contextlib.ExitStack:
-    """Lock a run directory until the returned stack is closed, if the file system has locks."""
+def locked(path: Path) -> contextlib.ExitStack:
+    """Lock a directory until the returned stack is closed, if the file system has locks."""
     import fcntl  # noqa: PLC0415  stored runs are also read where there is none
 
     lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)

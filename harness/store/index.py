@@ -256,7 +256,10 @@ def _opened(path: Path) -> sqlite3.Connection:
             database = sqlite3.connect(path, timeout=30)
             version = database.execute("PRAGMA user_version").fetchone()[0]
             if version == VERSION:
-                database.execute("BEGIN IMMEDIATE")  # shows whether it can be written
+                database.execute("BEGIN IMMEDIATE")
+                database.execute(
+                    f"PRAGMA user_version = {VERSION}"
+                )  # only a write shows that it may be written
                 database.rollback()
                 return database
             if not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:

@@ -106,6 +106,8 @@ class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
     command: tuple[str, ...] = ()
     """The arguments of the `splitbrain` command that repeats a real run of a search, given its `plan`."""
     plan: Any = None
+    away: Mapping[str, str] = {}
+    """The hosts that refused a real run for the moment, or were lost during it, each with the reason."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:

@@ -14,14 +14,14 @@ import signal
 import subprocess
 import sys
 import tempfile
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from time import monotonic, sleep
 from typing import IO, TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     Main = Callable[[Sequence[str]], int]
 
@@ -49,16 +49,18 @@ class Subcommand:
         self._output, self._log = tempfile.TemporaryFile(), tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes them
         words = [*words, "--store", str(store), "--json"]
         self._process: subprocess.Popen[bytes] | _Fork
-        if main is not None and _has_one_thread():
-            self._process = _Fork(partial(main, words), self._output, self._log)
-            return
-        self._process = subprocess.Popen(  # noqa: S603  this very program
-            [sys.executable, "-m", "splitbrain", *words],
-            stdin=subprocess.DEVNULL,
-            stdout=self._output,
-            stderr=self._log,
-            start_new_session=True,  # we pass interrupts on, and its workers can be killed with it
-        )
+        with _lock_to_pass_on(store) as locks:
+            if main is not None and _has_one_thread():
+                self._process = _Fork(partial(main, words), self._output, self._log)
+                return
+            self._process = subprocess.Popen(  # noqa: S603  this very program
+                [sys.executable, "-m", "splitbrain", *words],
+                stdin=subprocess.DEVNULL,
+                stdout=self._output,
+                stderr=self._log,
+                pass_fds=locks,
+                start_new_session=True,  # we pass interrupts on, and its workers can be killed with it
+            )
 
     def poll(self) -> dict[str, Any] | None:
         """Return the verdict, or None while the command is running and within its time."""
@@ -73,7 +75,17 @@ class Subcommand:
             is_overdue = self._process.poll() is None
         finally:
             self.interrupt()
-            output, log = self.stop()
+            verdict = self.stopped_verdict()
+        if is_overdue and not verdict.get("violations"):
+            verdict |= {
+                "reason": f"The command did not end within {self._limit:.0f} s. {verdict['reason']}",
+                "error": "harness",
+            }
+        return verdict
+
+    def stopped_verdict(self) -> dict[str, Any]:
+        """Wait for an interrupted command as `stop` does, and return its verdict."""
+        output, log = self.stop()
         try:
             verdict = dict(json.loads(output[-1]))
         except (ValueError, TypeError, IndexError):
@@ -81,11 +93,6 @@ class Subcommand:
             verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
         if verdict.get("error") == "harness" and log:
             verdict["reason"] += f" Its output ends with: {' '.join(log[-QUOTED_LOG_LINES:])}"
-        if is_overdue and not verdict.get("violations"):
-            verdict |= {
-                "reason": f"The command did not end within {self._limit:.0f} s. {verdict['reason']}",
-                "error": "harness",
-            }
         return verdict
 
     def interrupt(self) -> None:
@@ -134,6 +141,23 @@ class _Fork:
             if monotonic() >= deadline:
                 raise subprocess.TimeoutExpired("splitbrain", timeout or 0.0)
             sleep(POLL_SECONDS)
+
+
+@contextmanager
+def _lock_to_pass_on(store: Path) -> Iterator[list[int]]:
+    """Lock a store for a child. If we are killed, the lock tells others that the child still works there."""
+    import fcntl  # noqa: PLC0415  only Unix has it
+
+    descriptors = []
+    with suppress(OSError):  # the command says why it can't use its store
+        store.mkdir(parents=True, exist_ok=True)
+        descriptors.append(os.open(store, os.O_RDONLY))
+        fcntl.flock(descriptors[0], fcntl.LOCK_EX | fcntl.LOCK_NB)
+    try:
+        yield descriptors
+    finally:
+        for descriptor in descriptors:
+            os.close(descriptor)
 
 
 def _has_one_thread() -> bool:

@@ -14,9 +14,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.campaign.execute import clear, keep_record, open_campaign
+from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.journal import Journal, read_runs
 from splitbrain.main import main
+from splitbrain.runner.unfinished import await_runs, runs_in
 from splitbrain.store.directory import create_run, is_run
 from splitbrain.store.run_journals import Run
 from splitbrain.web.site import Site
@@ -128,7 +129,7 @@ def test_a_campaign_that_is_killed_goes_on_and_repeats_no_run(tmp_path, campaign
     assert len(kept) == sum("where" in each for each in runs_of(summary))
 
 
-def test_the_work_of_a_killed_campaign_is_cleared_while_its_workers_remove_theirs(tmp_path, monkeypatch):
+def test_the_work_of_a_killed_campaign_is_searched_while_its_workers_remove_theirs(tmp_path, monkeypatch):
     work = tmp_path / "work"
     (work / "48-a" / "kv" / "run").mkdir(parents=True)
     scandir = os.scandir
@@ -139,20 +140,19 @@ def test_the_work_of_a_killed_campaign_is_cleared_while_its_workers_remove_their
         return scandir(path)
 
     monkeypatch.setattr(os, "scandir", scan_just_too_late)
-    clear(work)
-    assert not work.exists()
+    assert runs_in(work) == []
 
 
 def test_a_campaign_waits_for_a_real_run_that_has_outlived_it(tmp_path):
     run = create_run(tmp_path / "work" / "0-a", "kv", 0, NOW)
     run.write("run.json", {})
-    clearing = threading.Thread(target=clear, args=(tmp_path / "work",))
-    clearing.start()
-    clearing.join(0.3)
-    was_kept = run.path.exists()
+    waiting = threading.Thread(target=await_runs, args=(tmp_path / "work",))
+    waiting.start()
+    waiting.join(0.3)
+    has_waited = waiting.is_alive()
     run.release()
-    clearing.join()
-    assert (was_kept, run.path.exists()) == (True, False)
+    waiting.join()
+    assert has_waited
 
 
 @pytest.mark.slow
@@ -183,8 +183,24 @@ def test_campaigns_on_two_days_share_no_seed(tmp_path):
     again = open_campaign(plan, tmp_path / "store", NOW + dt.timedelta(days=1))
     assert again.goes_on
     keep_record(first._replace(record=replace(first.record, ended="then")))
+    assert open_campaign(plan, tmp_path / "store", NOW).goes_on, "it has no reports yet"
+    (first.folder / "summary.json").write_text("{}")
     later = open_campaign(plan, tmp_path / "store", NOW + dt.timedelta(days=1))
     assert later.record.first == second.record.first + 8
+
+
+def test_a_campaign_is_known_by_its_file_and_not_by_the_name_of_that(tmp_path):
+    one, other, store = tmp_path / "a/night.toml", tmp_path / "b/night.toml", tmp_path / "store"
+    for file in (one, other):
+        file.parent.mkdir()
+        file.write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')
+    first = open_campaign(one, store, NOW)
+    keep_record(first)
+    second = open_campaign(other, store, NOW)
+    assert (second.goes_on, second.record.before, second.folder == first.folder) == (False, None, False)
+    keep_record(second)
+    assert open_campaign(tmp_path / "b/../a/night.toml", store, NOW).folder == first.folder
+    assert open_campaign(one.rename(tmp_path / "renamed.toml"), store, NOW).folder == first.folder
 
 
 def read_numbers(tmp_path):

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import sqlite3
 import xml.etree.ElementTree as ET
 
 import pytest
@@ -189,3 +190,18 @@ def test_the_faults_of_an_adversary_are_found_like_planned_ones(make, index):
     file.write_text(json.dumps(record))
     assert paths(index, fault="reorder") == paths(index, fault="duplicate") == ["kv/run-01"]
     assert paths(index, fault="lossy") == []
+
+
+def test_a_store_that_may_only_be_read_is_listed_with_its_newest_runs(make, tmp_path, monkeypatch):
+    make("kv/1")
+    Index(tmp_path / "store").close()
+    connect = sqlite3.connect
+
+    def read_only(path, **options):  # as on a read-only mount, which takes root
+        return connect(path) if path == ":memory:" else connect(f"file:{path}?mode=ro", uri=True, **options)
+
+    monkeypatch.setattr(sqlite3, "connect", read_only)
+    index = Index(tmp_path / "store")
+    index.refresh(0)
+    assert len(index.find(Query())) == 1
+    index.close()

@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...agent.time_limits import VARIABLE, setup_factor
-from ...errors import UndecidedError, UsageError
+from ...errors import HostsAwayError, UndecidedError, UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -37,7 +37,9 @@ def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
     passing = all(failure.passing for failure in failures.values())
     told = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
     subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
-    return (UndecidedError if passing else UsageError)(f"{subject} can't be used; nothing was run.\n{told}")
+    sentence = f"{subject} can't be used; nothing was run.\n{told}"
+    away = {host: f"{each.step}: {each.why.removesuffix('.')}" for host, each in failures.items()}
+    return HostsAwayError(sentence, away) if passing else UsageError(sentence)
 
 
 def check_setup_factor() -> None:

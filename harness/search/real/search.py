@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import tempfile
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -24,6 +23,7 @@ from ...judging.rules.thresholds import real_patience
 from ...judging.signatures import HEADLINE, hidden_shape
 from ...plugins.revisions import revision_of
 from ...runner.run import FAILED_START
+from ...runner.unfinished import scratch_store, with_what_was_recorded
 from ...spec.options import run_words
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import Run, record_runs
@@ -178,13 +178,14 @@ class Search:
             UndecidedError: the first cluster did not come up.
             HarnessError: run after run fails for a reason of the harness.
         """
+        with scratch_store(self._store, "explore") as work:
+            return self._search(is_enough, work)
+
+    def _search(self, is_enough: Callable[[Progress], bool], work: Path) -> Progress:
         progress, capacity = (
             self.progress,
             Capacity(self._budget.jobs, OF_DENSE_CASES if self._is_dense else OF_SERVERS),
         )
-        with writing(f"The store {self._store}"):
-            self._store.mkdir(parents=True, exist_ok=True)
-            work = Path(tempfile.mkdtemp(prefix=".explore-", dir=self._store))
         try:
             while not is_enough(progress) and (self._running or self._wants_more()):
                 # A run that is only being checked has no cluster any more, so the next one may begin.
@@ -206,9 +207,11 @@ class Search:
         finally:
             for each in self._running:
                 each.interrupt()
-            for each in self._running:
-                each.stop()
-            shutil.rmtree(work, ignore_errors=True)
+            for each, begun in self._running.items():
+                verdict = with_what_was_recorded(each.stopped_verdict(), each.store)
+                # A sweep learns only from whole runs. The scratch store still keeps those that failed.
+                if verdict["valid"] is False and isinstance(self._source, RandomCases):
+                    self._add(begun, verdict, each.store)
         return progress
 
     def _seconds_for_faults(self) -> float:
@@ -249,7 +252,7 @@ class Search:
         for process in self._running:
             process.interrupt()
         for process in list(self._running):
-            verdict, begun = process.wait(), self._running.pop(process)
+            verdict, begun = with_what_was_recorded(process.wait(), process.store), self._running.pop(process)
             if verdict["valid"] in (True, False):
                 self._add(begun, verdict, process.store)
             elif verdict.get("run") and now - begun.ended > _fault_seconds(begun.case) + usual:
@@ -302,8 +305,9 @@ class Search:
         self.progress.seconds = monotonic() - self._began
         for process in list(self._running):
             if (verdict := process.poll()) is not None:
-                self._add(self._running.pop(process), verdict, process.store)
-                shutil.rmtree(process.store, ignore_errors=True)
+                self._add(
+                    self._running.pop(process), with_what_was_recorded(verdict, process.store), process.store
+                )
         self.progress.running = len(self._running)
 
     def _add(self, begun: CaseRun, verdict: Mapping[str, Any], work: Path) -> None:
@@ -334,6 +338,8 @@ class Search:
             run = case_run.run or Path(verdict["run"])
         self._source.learn(case_run, verdict, run)
         record_runs(self._store, [case_run.result])
+        if not (verdict.get("error") and verdict.get("run")):  # a history that could not be checked stays
+            shutil.rmtree(work, ignore_errors=True)
 
     def _leave_out(self, lacks: Sequence[str], why: str) -> bool:
         """Go on without the faults that need what a host lacks. Return whether that can help."""

@@ -1,0 +1,130 @@
+"""Saves what a campaign had found when it was interrupted or killed.
+
+Its folder `work` has a store for each run in progress, named after the run's number, and one for each replay.
+A result is first written down, and only then is its run moved out of there. So whenever a campaign is killed,
+a failed run is either in `work` or on record, and doing all this again changes nothing.
+"""
+
+from __future__ import annotations
+
+import shutil
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from ..backends.capabilities import is_simulated
+from ..errors import UsageError
+from ..findings.fingerprint import broader_ids, fingerprints
+from ..findings.nights import Night, read_nights, record_nights
+from ..runner.unfinished import await_runs, runs_in, verdict_to_keep
+from ..spec.record import stored_record
+from ..store.directory import RunDirectory, move_run
+from ..store.run_journals import Run
+from ..support.typed_json import load_json
+from .journal import Journal, read_runs
+from .record import SUMMARY, has_ended, read_record
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+WORK = "work"
+
+
+def place_of(campaign: Path, run: Run) -> str:
+    """Return where in the store a campaign keeps a run."""
+    return f"{run.system}/{campaign.name}-{run.number}-seed-{run.seed}"
+
+
+def move_to(directory: RunDirectory, store: Path, where: str) -> None:
+    """Move a run to the place that is on record for it."""
+    move_run(directory, store, where.partition("/")[2])
+
+
+def rescue(campaign: Path, store: Path, journal: Journal) -> None:
+    """Check the runs that were in progress, keep those that failed, and remove the others.
+
+    Simulated runs repeat exactly, and those with a seeded bug are expected to fail. Both are made again.
+
+    Raises:
+        UsageError: the store can't be written.
+    """
+    work = campaign / WORK
+    await_runs(work)
+    left = runs_in(work)
+    recorded = {run.number: run for run in read_runs(campaign)} if left else {}
+    for directory in left:
+        name = directory.path.relative_to(work).parts[0].partition("-")[0]
+        run = recorded.get(int(name)) if name.isdecimal() else None
+        try:
+            record = stored_record(directory)
+        except UsageError:  # as after a power cut. The store lists it as damaged
+            move_run(directory, store, directory.path.name)
+            continue
+        if run and run.where and not (store / run.where).exists():
+            move_to(directory, store, run.where)
+        elif (run and run.findings) or is_simulated(record.spec.on) or record.spec.bugs:
+            continue
+        elif verdict := verdict_to_keep(directory):
+            begun = Run(
+                system=directory.path.parent.name,
+                backend=record.spec.on,
+                workload=record.spec.workload,
+                faults=tuple(sorted(record.spec.faults)),
+                seed=record.spec.seed,
+                revision=record.revision,
+                started=record.started,
+            )
+            run = _with_findings(begun, verdict)
+            if name.isdecimal():
+                run = replace(run, number=int(name))
+                journal.append(replace(run, where=(where := place_of(campaign, run))))
+            else:
+                where = f"{run.system}/{directory.path.name}-replay"
+                reason = "It showed in a replay that was interrupted."
+                record_nights(store, _nights(replace(run, where=where), campaign, run.started, reason))
+            move_to(directory, store, where)
+    shutil.rmtree(work, ignore_errors=True)
+
+
+def _with_findings(run: Run, verdict: Mapping[str, Any]) -> Run:
+    found = fingerprints(run.system, verdict.get("violations", ()))
+    return run.with_verdict(verdict, *(each.id for each in found))
+
+
+def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
+    """Let a campaign report what the one before it found, if that can't be resumed and never said so.
+
+    Raises:
+        UsageError: the earlier campaign is still running, or its files are damaged.
+    """
+    if has_ended(earlier, read_record(earlier)):
+        return
+    with Journal(earlier) as journal:
+        rescue(earlier, store, journal)
+    summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
+    failing = [each for each in summary.get("findings", ()) if each.get("wanting")]
+    told = {name for each in failing for name in (each["id"], *each["also"], *broader_ids(each["id"]))}
+    reason = f"It showed in {earlier.name}, which was stopped before it could say so."
+    nights = {
+        night.finding: replace(night, campaign=campaign.name, started=started, reason=reason, showed=())
+        for night in read_nights(store)
+        if night.campaign == earlier.name and night.is_failing
+    }
+    for run in read_runs(earlier):
+        if run.where and not run.bugs:
+            nights |= {night.finding: night for night in _nights(run, campaign, started, reason)}
+    record_nights(store, [night for name, night in nights.items() if name not in told])
+
+
+def _nights(run: Run, campaign: Path, started: str, reason: str) -> Iterator[Night]:
+    for finding in run.findings:
+        yield Night(
+            finding=finding,
+            campaign=campaign.name,
+            started=started,
+            revision=run.revision,
+            change="still failing",
+            reason=reason,
+            where=run.where,
+        )

@@ -1,0 +1,109 @@
+"""Waits for hosts that are away, so that they cost a campaign no runs.
+
+A run that a host refused, or lost before it had shown anything, is made again. Each outage is written to the
+campaign's `outages.json`, so that its verdict names the host also after it was resumed.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from datetime import UTC, datetime
+from time import monotonic, sleep
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+
+from ..support.typed_json import from_json, load_json, replace_file, to_json
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping
+    from pathlib import Path
+
+    from ..store.run_journals import Run
+
+OUTAGES = "outages.json"
+HOST_WAIT_SECONDS = 300.0
+"""Default seconds to wait for a host. That is enough for a reboot."""
+FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 2.0, 30.0
+MAX_LOSSES = 3
+"""A run that has lost a host this often counts, as UNKNOWN: it may be what takes the host down."""
+
+
+class HostLostError(Exception):
+    """A host did not come back in time."""
+
+
+class Outage(Struct):
+    """A time in which a host could not be used. `until` is empty while it lasts."""
+
+    host: str
+    why: str
+    since: str
+    until: str = ""
+
+    def __str__(self) -> str:
+        if self.until:
+            return f"The host {self.host} was away from {self.since} to {self.until} ({self.why})"
+        return f"The host {self.host} has been away since {self.since} ({self.why})"
+
+
+def read_outages(campaign: Path) -> list[Outage]:
+    """Return the outages of a campaign, the oldest first. Raises UsageError if their file is damaged."""
+    file = campaign / OUTAGES
+    if not file.is_file():
+        return []
+    return from_json(list[Outage], load_json(file, "The list of outages").get("outages"), str(file))
+
+
+class Outages:
+    """The outages of a campaign. It waits up to `seconds` for each, and `tell` gets the news."""
+
+    def __init__(self, campaign: Path, seconds: float, tell: Callable[[str], object]) -> None:
+        self._file, self._seconds, self._tell = campaign / OUTAGES, seconds, tell
+        self._outages = read_outages(campaign)
+        self._waiting_since: dict[str, float] = {}
+        self._losses: Counter[int] = Counter()
+
+    def spoiled(self, run: Run, hosts: Collection[str]) -> bool:
+        """Return whether a run on some hosts has to be made again. If so, pause first.
+
+        Raises:
+            HostLostError: the time to wait is over.
+        """
+        was_begun = run.verdict == "unknown"
+        self._losses[run.number] += was_begun and bool(run.away)
+        if not run.away or (was_begun and self._losses[run.number] >= MAX_LOSSES):
+            self.saw(hosts, {})
+            return False
+        if was_begun:  # all hosts were there at its start, so this outage is a new one
+            self.saw(hosts, {})
+        self.wait(hosts, run.away)
+        return True
+
+    def wait(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
+        """Pause before the next try, for longer each time. Raises HostLostError when the time is over."""
+        self.saw(hosts, away)
+        host = min(away, key=self._waiting_since.__getitem__)
+        waited = monotonic() - self._waiting_since[host]
+        if waited >= self._seconds:
+            raise HostLostError(f"{self._open()[host]}, and was not back within {self._seconds:g} s")
+        sleep(min(max(FIRST_PAUSE_SECONDS, waited / 2), LONGEST_PAUSE_SECONDS, self._seconds - waited))
+
+    def saw(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
+        """Record that of some hosts, only those in `away` could not be used, and why."""
+        now, lasting = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC", self._open()
+        back = [each for host, each in lasting.items() if host in hosts and host not in away]
+        for outage in back:
+            outage.until = now
+            self._waiting_since.pop(outage.host, None)
+            self._tell(f"The host {outage.host} is back.")
+        self._outages += [Outage(host, why, now) for host, why in away.items() if host not in lasting]
+        for host in sorted(away.keys() - self._waiting_since.keys()):
+            self._waiting_since[host] = monotonic()
+            self._tell(f"{self._open()[host]}; waiting up to {self._seconds:g} s.")
+        if back or away:
+            replace_file(self._file, json.dumps({"version": 1, "outages": to_json(self._outages)}, indent=1))
+
+    def _open(self) -> dict[str, Outage]:
+        return {each.host: each for each in self._outages if not each.until}

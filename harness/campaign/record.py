@@ -1,0 +1,93 @@
+"""The record of a campaign, and how the campaigns of one file are found in a store."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Literal
+
+from msgspec import Struct
+
+from ..compat.versions import version_of
+from ..errors import UsageError
+from ..support.typed_json import from_json, load_json, replace_file, to_json
+from .journal import CAMPAIGNS
+
+RECORD = "campaign.json"
+SUMMARY = "summary.json"
+
+
+class Record(Struct, frozen=True, kw_only=True):
+    """The choices that were fixed when a campaign began."""
+
+    version: Literal[1] = 1
+    plan: str
+    """The text of the plan."""
+    source: str
+    """The path of the plan, as it was typed."""
+    file: str = ""
+    """Its path from the store, which is the same in each checkout that holds both."""
+    first: int
+    """The first seed."""
+    revisions: Mapping[str, str]
+    """The revision of each system."""
+    started: str
+    ended: str | None = None
+    """When its reports had been written."""
+    before: str | None = None
+    """The name of the plan's campaign before this one."""
+
+
+def read_record(folder: Path) -> Record:
+    """Read the record in a campaign's folder. Raises UsageError if it is damaged."""
+    document = load_json(folder / RECORD, "The record")
+    version_of(document, 1, folder / RECORD)
+    return from_json(Record, document, str(folder / RECORD))
+
+
+def write_record(folder: Path, record: Record) -> None:
+    """Write the record of a campaign atomically."""
+    replace_file(folder / RECORD, json.dumps(to_json(record), indent=1) + "\n")
+
+
+def has_ended(folder: Path, record: Record) -> bool:
+    """Return whether a campaign is over. Earlier releases recorded the end before they wrote the reports."""
+    return record.ended is not None and (folder / SUMMARY).is_file()
+
+
+def path_from_store(file: Path, store: Path) -> str:
+    """Return what `Record.file` holds for a campaign file."""
+    return os.path.relpath(file.resolve(), store.resolve())
+
+
+def last_campaign_of(file: Path, text: str, store: Path) -> Path | None:
+    """Return the folder of the newest campaign of a file with this text.
+
+    Two files may have one name, so a campaign belongs to the file at its recorded path. If nothing is there
+    any more, the file was moved or renamed, and is known by its name or its text.
+
+    Raises:
+        UsageError: the record of a campaign of that name is damaged.
+    """
+    for folder in sorted((each.parent for each in (store / CAMPAIGNS).glob(f"*/{RECORD}")), reverse=True):
+        has_name = folder.name.split("-", 5)[5:] == [file.stem]
+        try:
+            record = read_record(folder)
+        except UsageError:
+            if has_name:
+                raise
+            continue
+        then = (store.resolve() / record.file if record.file else Path(record.source)).resolve()
+        if then == file.resolve() or (not then.exists() and (has_name or record.plan == text)):
+            return folder
+    return None
+
+
+def finished_before(store: Path, moment: str) -> list[Path]:
+    """Return the folders of the campaigns that were summed up, and had ended before a moment."""
+    folders = (path.parent for path in (store / CAMPAIGNS).glob(f"*/{SUMMARY}"))
+    return [
+        each for each in folders if (each / RECORD).is_file() and (read_record(each).ended or moment) < moment
+    ]

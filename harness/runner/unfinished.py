@@ -1,0 +1,102 @@
+"""Checks what a run has recorded when it, or the command that started it, ended early.
+
+A real run does not repeat, so it may be the only one that ever shows its bug. Searches, campaigns and replays
+make their runs in scratch folders, and none of those is removed before each history in it has been checked.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+from time import sleep
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories import HistoryError
+
+from ..errors import UsageError, writing
+from ..judging.judge import judge_and_keep
+from ..store.directory import RunDirectory, locked, place_run
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+SCRATCH = (".explore-*", ".replay-*")
+POLL_SECONDS = 0.2
+
+
+def runs_in(folder: Path) -> list[RunDirectory]:
+    """Return the runs anywhere below a scratch folder."""
+    return [RunDirectory(each) for each in _folders(folder) if (each / "run.json").is_file()]
+
+
+def _folders(top: Path) -> Iterator[Path]:
+    for folder, inner, files in os.walk(top):  # unlike a glob, it lets folders vanish meanwhile
+        inner[:] = [] if "run.json" in files else sorted(inner)
+        yield Path(folder)
+
+
+def is_in_use(folder: Path) -> bool:
+    """Return whether a process still works in a folder. A run outlives a command that was killed."""
+    return any(RunDirectory(each).is_going_on() for each in _folders(folder))
+
+
+def await_runs(folder: Path) -> None:
+    """Wait until no process works in a folder."""
+    while is_in_use(folder):
+        sleep(POLL_SECONDS)
+
+
+def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
+    """Check a run that is over, unless it was. Return its verdict if the run must not be deleted.
+
+    That is so if it has a violation, or if its history can't be checked here, which gives an `error`.
+    """
+    if not run.history.is_file() or not run.history.stat().st_size:
+        return None
+    try:
+        is_checked = (run.path / "verdict.json").is_file()
+        verdict = run.read("verdict.json") if is_checked else judge_and_keep(run).to_json()
+    except (UsageError, HistoryError, OSError, MemoryError) as error:
+        reason = f"The run ended early, and its history could not be checked: {error}"
+        verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
+    return {**verdict, "run": str(run.path)} if verdict["valid"] is False or "error" in verdict else None
+
+
+def with_what_was_recorded(verdict: Mapping[str, Any], store: Path) -> Mapping[str, Any]:
+    """Return the verdict of a command with one run. After an error, that run may have a better one."""
+    if not verdict.get("error"):
+        return verdict
+    return next(filter(None, map(verdict_to_keep, runs_in(store))), verdict)
+
+
+@contextmanager
+def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
+    """Yield a hidden folder of a store. However the block ends, failed runs in it move into the store.
+
+    So do those in the folders of commands that were killed.
+
+    Raises:
+        UsageError: the store can't be written.
+    """
+    with writing(f"The store {store}"):
+        store.mkdir(parents=True, exist_ok=True)
+        work = Path(tempfile.mkdtemp(prefix=f".{purpose}-", dir=store))
+    try:
+        with locked(work):
+            if is_in_use(work):  # or else this file system has no locks, and others' folders only seem idle
+                for other in [each for pattern in SCRATCH for each in store.glob(pattern)]:
+                    if runs_in(other) and not is_in_use(other):
+                        _empty(other, store)
+            yield work
+    finally:
+        await_runs(work)
+        _empty(work, store)
+
+
+def _empty(work: Path, store: Path) -> None:
+    for run in filter(verdict_to_keep, runs_in(work)):
+        place_run(run, store / run.path.parent.name / f"{run.path.name}-unfinished")
+    shutil.rmtree(work, ignore_errors=True)
