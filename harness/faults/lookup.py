@@ -41,15 +41,21 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         found = registry.find("faults", plain, beside=beside, others=own)
     if aim is not None:
         return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
-    claim = "kill" if found.value is Stop else plain
-    if claim not in system.tolerated() and claim in WEATHER:
-        claim = found.value.implied_by
-    if claim in own or not is_adapter(system):
+    if plain in own and found.value is not Stop:
         return found
-    roles = parts.roles_that_tolerate(system, claim, on_disk=hits_disks(found.value))
-    if 0 < len(roles) < len(system.roles):
+    if len(roles := roles_exposed_to(system, plain, found.value)) < len(system.roles):
         return replace(found, value=among(found.value, system, roles))
     return found
+
+
+def roles_exposed_to(system: type[System], name: str, fault: type[Fault]) -> tuple[str, ...]:
+    """Return the roles that a fault may hit if it is not aimed: of an adapter, those that tolerate it."""
+    if not is_adapter(system):
+        return tuple(system.roles)
+    claim = "kill" if fault is Stop else name
+    if claim not in system.tolerated():
+        claim = WEATHER.get(claim) or claim
+    return parts.roles_that_tolerate(system, claim, on_disk=hits_disks(fault)) or tuple(system.roles)
 
 
 def hits_disks(fault: type[Fault]) -> bool:

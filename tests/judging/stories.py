@@ -5,8 +5,9 @@ from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.judging.rules.attempts import Attempt, Attempts
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.spec.ending import Ending
-from splitbrain.systems.contract import SECOND, Member
+from splitbrain.systems.contract import SECOND, BaseNode, Member
 from splitbrain.systems.system import System
+from splitbrain.systems.topology import Role
 
 NODES = ("n1", "n2", "n3")
 CONFLICT = "error 14 from n2: conflict"
@@ -17,6 +18,7 @@ class Store(System):
     """It may be silent for 14 s, and one of its nodes for 30 s."""
 
     name, recovery, tolerates = "store", 4, ("kill", "wiped-disk")
+    roles = {name: Role(BaseNode, 3) for name in "ndw"}
     skipped_gates = ("operations-overlapped",)
 
     @classmethod

@@ -7,9 +7,8 @@ from collections import defaultdict
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
-from ... import parts
-from ...backends.capabilities import is_adapter
-from ...faults.kinds.process import Blackout, PowerCut, StrictPowerCut
+from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
+from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
 from ..rules.attempts import WRITES
 from ..rules.hits import effective_faults, members_at_work
@@ -34,8 +33,9 @@ def coverage_of_faults(facts: Facts, unsent_values: Sequence[str]) -> dict[str, 
             roles[node] for node in nodes if node in roles
         )
     spared = {}
-    for name in hit.keys() & registry.names("faults"):  # an adapter's own faults each have one role
-        exposed = parts.roles_that_tolerate(system, name) if is_adapter(system) else roles.values()
+    for name in hit.keys() & {*registry.names("faults"), Stop.name}:  # an adapter's own each have one role
+        kind = Stop if name == Stop.name else registry.find("faults", name).value
+        exposed = roles_exposed_to(system, name, kind)
         if missed := {*exposed}.intersection(roles.values()) - hit[name]:
             spared[name] = sorted(missed)
     claimed = [SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())]
