@@ -114,6 +114,8 @@ class System:
     client: ClassVar[Requests | type[Client]] = KeyValueRequests()
     workloads: ClassVar[tuple[str, ...]] = ("register", "kv")
     """The workloads that its client supports, the default first."""
+    takes: ClassVar[str | tuple[str, ...]] = ()
+    """The unusual values that workloads may send it, such as `("int64", "unicode")`, or "all"."""
     settings: ClassVar[Mapping[str, Json]] = {}
     """Defaults of the nodes' and clients' settings, such as timeouts."""
     promises: ClassVar[tuple[str, ...]] = ("linearizable",)

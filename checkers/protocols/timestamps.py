@@ -64,7 +64,7 @@ class Timestamps(Promise):
 
 
 def _got_id(operation: ClientOperation) -> bool:
-    return operation.f == "id" and operation.status == "ok" and isinstance(operation.result, str)
+    return operation.f == "id" and operation.status == "ok" and type(operation.result) in (str, int)
 
 
 def _given(operation: ClientOperation) -> _Given | None:
@@ -135,7 +135,7 @@ def _outside_error_bound(given: list[_Given], epoch: int) -> Iterator[Broken]:
 
 def _duplicate_ids(run: Run) -> Iterator[Broken]:
     """DUP."""
-    first: dict[str, ClientOperation] = {}
+    first: dict[str | int, ClientOperation] = {}
     for operation in filter(_got_id, run.operations):
         other = first.setdefault(operation.result, operation)
         if other is not operation:

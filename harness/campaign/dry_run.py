@@ -37,6 +37,7 @@ def outline_of(campaign: Campaign) -> dict[str, Any]:
 
 def _described(test: Test) -> dict[str, Any]:
     fields = {name: getattr(test, name) for name in ("on", "workload", "faults", "bugs", "settings")}
+    fields |= {"workload_options": test.workload_options} if test.workload_options else {}
     return {"system": registry.find("systems", test.system).value.name, **fields}
 
 

@@ -49,6 +49,7 @@ from ..running.endpoints import refuse_secrets
 from ..search.generate.space import Limits, open_space
 from ..spec.members import as_typed
 from ..spec.options import OPTIONS, flag_of, with_settings
+from ..spec.workload_options import TAKES
 from ..support.durations import seconds_in
 from ..support.server_settings import SKIP_IDLE
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
@@ -108,6 +109,7 @@ class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, ren
     weight: More = 1.0
     runs: Positive | None = None
     settings: dict[str, Any] = field(default_factory=dict)
+    workload_options: dict[str, Any] = field(default_factory=dict)
     skip_idle: str | Annotated[float, Meta(gt=0, le=TIME.most)] | None = None
     at: Several = ()
     commands: str | None = None
@@ -175,6 +177,8 @@ class Test(Struct, frozen=True, kw_only=True):
     """As after --setting."""
     plan: str | None = None
     """The path of a fault plan."""
+    workload_options: tuple[str, ...] = ()
+    """As after --workload-option."""
 
     @property
     def time_limit(self) -> float | None:
@@ -184,7 +188,9 @@ class Test(Struct, frozen=True, kw_only=True):
     @property
     def limits(self) -> Limits:
         """The limits on generated cases."""
-        return Limits(self.nodes, self.workload, self.faults, self.promises, self.settings)
+        return Limits(
+            self.nodes, self.workload, self.faults, self.promises, self.settings, self.workload_options
+        )
 
     @property
     def shares_machine(self) -> bool:
@@ -303,7 +309,11 @@ class _Reader:
             raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
         count = sum(
             math.prod(len(_several(getattr(each, name) or "")) for name in COMBINED)
-            * math.prod(len(values) for values in each.settings.values() if isinstance(values, list))
+            * math.prod(
+                len(values)
+                for values in (*each.settings.values(), *each.workload_options.values())
+                if isinstance(values, list)
+            )
             for each in plan.tests
         )
         if count > TESTS.most:
@@ -367,6 +377,7 @@ class _Reader:
             found = [*self._with_settings(found, SKIP_IDLE, entry.skip_idle, number, "skip-idle")]
         for name, given in entry.settings.items():
             found = [*self._with_settings(found, name, given, number, "settings", name)]
+        found = self._with_workload_options(found, entry, number)
         real_only = [name for name in REAL_ONLY if name in self._document["tests"][number]]
         if real_only and any(test.shares_machine for test in found):
             raise self.mistake(
@@ -387,6 +398,12 @@ class _Reader:
         for test in tests:
             with self._at("tests", *path, system=test.system):
                 yield from _with_setting(test, name, given)
+
+    def _with_workload_options(self, tests: list[Test], entry: Entry, number: int) -> list[Test]:
+        for name, given in entry.workload_options.items():
+            with self._at("tests", number, "workload-options", name):
+                tests = [each for test in tests for each in _with_workload_option(test, name, given)]
+        return tests
 
     def _common(self, entry: Entry, number: int) -> Test:
         for place, on in enumerate(_several(entry.on or ())):
@@ -478,6 +495,21 @@ def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
             changed = replace(test, settings=(*test.settings, as_typed({name: value})))
         except TypeError:
             raise UsageError(f"the setting {name} can't be a date or a time; put it in quotes.") from None
+        changed.check()
+        yield changed
+
+
+def _with_workload_option(test: Test, name: str, given: Any) -> Iterator[Test]:
+    """Yield a test with each value of an option. A list is several values, except for `takes`.
+
+    Raises:
+        UsageError: the workload has no such option, or can't work with a value.
+    """
+    values = given if isinstance(given, list) and name != TAKES else [given]
+    if not values or any(isinstance(value, dt.date | dt.time) for value in values):
+        raise UsageError(f"the workload option {name} needs a number, a text, true or false.")
+    for value in values:
+        changed = replace(test, workload_options=(*test.workload_options, as_typed({name: value})))
         changed.check()
         yield changed
 

@@ -53,7 +53,8 @@ class TestCounts:
         self.test = test
         self.system = registry.find("systems", test.system).value
         self.name = self.system.name
-        settings = f" ({', '.join(test.settings)})" if test.settings else ""
+        chosen = (*test.settings, *test.workload_options)
+        settings = f" ({', '.join(chosen)})" if chosen else ""
         self.title = f"{self.name}{settings} on {test.on}"
         self.search = SearchResult(Task(test.system, test.bugs, test.limits), first)
         if test.shares_machine:  # real runs record no milestones
@@ -78,6 +79,7 @@ class TestCounts:
             "faults": None if test.faults is None else list(test.faults),
             "bugs": list(test.bugs),
             "settings": list(test.settings),
+            **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
             "runs": self.outcomes.total(),
             **{word: self.outcomes[word] for word in OUTCOMES},
             **({"extent": extent.to_json(self.system)} if extent.sizes else {}),

@@ -83,6 +83,7 @@ MAX_UNDECIDED_KEPT = 3
 @run_flag("settings")
 @build_options
 @run_flag("workload", "The workload [default: any of the system's].")
+@run_flag("workload_options")
 @run_flag("faults", "Faults to choose from [default: those that the system claims to tolerate].")
 @run_flag("promises")
 @click.option("--sweep", is_flag=True, help="Learn the steps of servers, and try each fault at each step.")
@@ -145,7 +146,14 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
         raise UsageError("--shrink is for runs on processes; use `splitbrain shrink` on a simulated failure.")
     options["bugs"] = tuple(bug.name for bug in named_bugs(system, options["bugs"]))
     promises = find_promises(options["promises"])
-    limits = Limits(options["nodes"], options["workload"], options["faults"], promises, options["settings"])
+    limits = Limits(
+        options["nodes"],
+        options["workload"],
+        options["faults"],
+        promises,
+        options["settings"],
+        options["workload_options"],
+    )
     options["jobs"] = options["jobs"] or cores()
     if options["case"] is not None and not options["every_crash"]:
         raise UsageError("--case needs --every-crash.")
@@ -279,4 +287,6 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
             raise UsageError(f"The case in {given} has its own {name}; leave out --{name}.")
     if limits.settings:
         raise UsageError(f"The case in {given} has its own settings; leave out --setting.")
+    if limits.workload_options:
+        raise UsageError(f"The case in {given} has its own workload options; leave out --workload-option.")
     return replace(case, bugs=bugs) if bugs else case

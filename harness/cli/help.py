@@ -111,7 +111,7 @@ TOPICS = {
         ),
         Topic(
             "The load",
-            "--workload --time-limit --rate --concurrency --operation-timeout",
+            "--workload --workload-option --time-limit --rate --concurrency --operation-timeout",
             "etcd --rate 0 --concurrency 12",
         ),
         Topic(
@@ -126,7 +126,8 @@ TOPICS = {
     "explore": (
         Topic(
             "What is tested",
-            "--on --host --hosts --nodes --setting --workload --faults --promise --bug --disk --spare",
+            "--on --host --hosts --nodes --setting --workload --workload-option --faults --promise --bug "
+            "--disk --spare",
             "raft --faults partition",
         ),
         _IDLE_TIME,

@@ -13,7 +13,7 @@ from ..faults.base import Fault, check_usable, parameters
 from ..plugins import registry
 from ..report.text import render_paragraph, render_table
 from ..servers.faults.lookup import faults_of_servers
-from .options import emit, json_option
+from .options import completing, emit, json_option
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,9 +72,13 @@ def _promise(system: type[System], name: str) -> str:
 
 
 @click.command()
+@click.argument("workload_name", metavar="[WORKLOAD]", required=False, shell_complete=completing("workloads"))
 @json_option
-def workloads(*, json_output: bool) -> None:
-    """List the workloads."""
+def workloads(workload_name: str | None = None, *, json_output: bool) -> None:
+    """List the workloads, or show the options of WORKLOAD and what it can't find."""
+    if workload_name is not None:
+        _describe_workload(workload_name, json_output=json_output)
+        return
     rows = []
     for name in registry.names("workloads"):
         workload = registry.find("workloads", name).value
@@ -87,6 +91,25 @@ def workloads(*, json_output: bool) -> None:
             }
         )
     show("workloads", rows, json_output=json_output)
+
+
+def _describe_workload(name: str, *, json_output: bool) -> None:
+    from ..spec.workload_options import defaults_of  # noqa: PLC0415  keeps --help fast
+    from ..workloads.values import KINDS  # noqa: PLC0415  keeps --help fast
+
+    workload = registry.find("workloads", name).value
+    options = defaults_of(workload)
+    if json_output:
+        about = {"name": workload.name, "summary": workload.summary, "cannot_show": workload.cannot_show}
+        emit(json.dumps({**about, "options": options, "takes": KINDS}))
+        return
+    lines = [f"{workload.name}: {workload.summary}"]
+    lines += [f"It can't show {workload.cannot_show}."] if workload.cannot_show else []
+    lines += ["", "Options, for --workload-option NAME=VALUE:"]
+    lines += [f"  {option}={json.dumps(value)}" for option, value in options.items()]
+    lines += ["  takes=KIND,...  or all [default: what the system declares]"]
+    lines += [f"      {kind:14}{meaning}" for kind, meaning in KINDS.items()]
+    emit("\n".join(lines))
 
 
 @click.command()

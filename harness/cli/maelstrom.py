@@ -49,11 +49,9 @@ def maelstrom() -> None:
 @click.option("--availability", metavar="SHARE|total", help="The share of requests that must succeed.")
 @click.option("--key-count", type=POSITIVE, metavar="N", help="Keys in use at a time.")
 @click.option(
-    "--max-txn-length", type=POSITIVE, metavar="N", help="Operations in a transaction  [default: 4]"
+    "--max-txn-length", type=POSITIVE, metavar="N", help="Most operations in a transaction  [default: 32]"
 )
-@click.option(
-    "--max-writes-per-key", type=POSITIVE, metavar="N", help="Writes before a key is retired  [default: 16]"
-)
+@click.option("--max-writes-per-key", type=POSITIVE, metavar="N", help="Most writes of a key  [default: 256]")
 @click.option("--test-count", type=POSITIVE, default=1, metavar="N", help="Runs to make; stops at a failure.")
 @click.option("--log-stderr", is_flag=True, expose_value=False, help="Ignored: logs are always kept.")
 @click.option("--log-net-send", "--log-net-recv", is_flag=True, expose_value=False, help="Ignored.")

@@ -25,6 +25,7 @@ from ..verdict import Cause
 from .rules.exits import crash
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
+from .simulated_keys import check_keys
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -175,4 +176,6 @@ def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     if not spans:
         return []
     result = check_liveness(spans, recorded.history, bound, recorded.waits)
+    if result.valid is True and resolved.workload.model:
+        return [result, *check_keys(spans, recorded.history, bound)]
     return [replace(result, cause=Cause.TESTED_TOO_LITTLE) if result.valid == "unknown" else result]

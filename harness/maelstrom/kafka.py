@@ -14,8 +14,10 @@ from splitbrain.systems.contract import SECOND, Complete, Json
 
 from .. import generators as gen
 from ..workloads.base import at_least
+from ..workloads.transactions import other_step_values
+from ..workloads.unusual import with_unusual
 from . import clients
-from .workloads import KEY_OPTIONS, RETRY_SECONDS, SETTLE_SECONDS, Keys, MaelstromWorkload
+from .workloads import KEY_OPTIONS, RETRY_SECONDS, SETTLE_SECONDS, WIDE_OPTIONS, Keys, MaelstromWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -145,7 +147,10 @@ class Traffic(gen.Generator):
             f, value = "poll", [["poll"]]
         else:
             chosen = random.sample(keys.live, random.randint(1, min(4, len(keys.live))))
-            f, value = "assign", [str(key) for key, _ in chosen]
+            names = [key for key, _ in chosen]
+            if keys.lifetimes:  # the busiest logs more often, and now and then a retired one
+                names = list(dict.fromkeys([keys.read(random), *names[1:]]))
+            f, value = "assign", [str(key) for key in names]
         following = replace(self, keys=keys, seed=random.getrandbits(64))
         return gen.Invocation(f, None, value, process, context.time), following
 
@@ -203,6 +208,8 @@ class Kafka(MaelstromWorkload):
     other_functions = ("assign", "rewind")
     client = KafkaClient
     options: ClassVar[Mapping[str, Any]] = {**KEY_OPTIONS, "settle": SETTLE_SECONDS}
+    wide_options: ClassVar[Mapping[str, Any]] = {"max_writes_per_key": WIDE_OPTIONS["max_writes_per_key"]}
+    cannot_show = "wrong committed offsets: as in Maelstrom, they are sent and listed, but not checked"
 
     def __init__(self) -> None:
         self._ledger = Ledger()
@@ -225,7 +232,15 @@ class Kafka(MaelstromWorkload):
         """Return the endless stream of operations."""
         at_least(options, settle=0)
         self._ledger = Ledger()
-        return Traffic(self._ledger, Keys.first(options), random.getrandbits(64))
+        takes = self.run_mix.takes
+        usual = Traffic(self._ledger, Keys.first(options, self.run_mix), random.getrandbits(64))
+
+        def other_message(
+            op: gen.Invocation, random: Random, recent: Sequence[gen.Invocation]
+        ) -> gen.Invocation:
+            return other_step_values(takes)(op, random, recent) if op.f == "send" else op
+
+        return with_unusual(usual, random, other_message) if takes else usual
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return polls of every log from its start, shared out among the clients."""

@@ -18,7 +18,15 @@ from ..backends.capabilities import FOREIGN, ONE_WORKLOAD, OWN_FILES, STEPS, SUP
 from ..errors import UsageError, meant
 from ..plugins.registry import Plugin
 from .topologies import TOPOLOGIES
-from .workloads import KEY_OPTIONS, SETTLE_SECONDS, Converging, LinKv, MaelstromWorkload, TxnListAppend
+from .workloads import (
+    KEY_OPTIONS,
+    SETTLE_SECONDS,
+    WIDE_OPTIONS,
+    Converging,
+    LinKv,
+    MaelstromWorkload,
+    TxnListAppend,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -37,7 +45,7 @@ SETTINGS: Mapping[str, Json] = {
     "topology": "grid",
     "consistency": DEFAULT,
     **KEY_OPTIONS,
-    "max_txn_length": 4,
+    **WIDE_OPTIONS,
     "settle": SETTLE_SECONDS,
     "init_timeout": 10,
     **SIMULATION_SETTINGS,

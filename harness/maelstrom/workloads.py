@@ -9,8 +9,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 from .. import generators as gen
 from ..backends.capabilities import CONVERGES, MAELSTROM
 from ..workloads.base import Workload, at_least
-from ..workloads.keyed import keyed_operations
+from ..workloads.keyed import keyed_mix
+from ..workloads.mix import Leaning, Mix, long_tail, skewed
 from ..workloads.register import SIZES, VOCABULARY, RegisterWorkload
+from ..workloads.transactions import draw_length, other_step_values
+from ..workloads.unusual import Change, other_values, sent_again, with_unusual
 from . import clients
 from .clients import FINAL_READ
 from .topologies import neighbours
@@ -30,6 +33,13 @@ RETRY_SECONDS = 0.2
 FINAL_ATTEMPTS = 10
 
 KEY_OPTIONS = {"key_count": 5, "max_writes_per_key": 16}
+WIDE_OPTIONS = {"max_writes_per_key": 256, "max_txn_length": 32}
+"""Elle has as many writes of a key. Few keys get them all, and few transactions have more than four steps."""
+FEWEST_WRITES = 8
+LARGE_DELTA_SHARE = 0.2
+"""Of the unusual adds."""
+RETIRED_SHARE = 0.03
+"""The share of reads that go to any key that there has been."""
 
 
 class MaelstromWorkload(Workload):
@@ -68,24 +78,43 @@ class Stream(gen.Generator):
 
 
 class Keys(NamedTuple):
-    """Integer keys in use, each with its number of writes. A key retires after `lifetime` writes."""
+    """Integer keys in use, each with its number of writes. A key retires after `lifetime` writes.
+
+    With `lifetimes`, each has one of its own instead, and is used half as often as the one before.
+    """
 
     live: tuple[tuple[int, int], ...]
     lifetime: int
+    lifetimes: tuple[int, ...] = ()
 
     @classmethod
-    def first(cls, options: Mapping[str, Any]) -> Keys:
-        """Return the keys at the start of a run."""
+    def first(cls, options: Mapping[str, Any], mix: Mix | None = None) -> Keys:
+        """Return the keys at the start of a run. The busiest lives longest: any run has a long one."""
         at_least(options, key_count=1, max_writes_per_key=1)
-        return cls(tuple((key, 0) for key in range(options["key_count"])), options["max_writes_per_key"])
+        count, most = options["key_count"], options["max_writes_per_key"]
+        lifetimes = (most, *[min(most, FEWEST_WRITES)] * (count - 1)) if mix and mix.is_wide else ()
+        return cls(tuple((key, 0) for key in range(count)), most, lifetimes)
+
+    def _place(self, random: Random) -> int:
+        return skewed(random, len(self.live)) if self.lifetimes else random.randrange(len(self.live))
+
+    def read(self, random: Random) -> int:
+        """Return a key to read."""
+        if self.lifetimes and random.random() < RETIRED_SHARE:
+            return random.randint(0, max(self.live)[0])
+        return self.live[self._place(random)][0]
 
     def write(self, random: Random) -> tuple[int, int, Keys]:
         """Return a key, a value that it never had, and the keys after that write."""
-        live = list(self.live)
-        place = random.randrange(len(live))
+        live, lifetimes, place = list(self.live), list(self.lifetimes), self._place(random)
         key, writes = live[place]
-        live[place] = (key, writes + 1) if writes + 1 < self.lifetime else (max(live)[0] + 1, 0)
-        return key, writes + 1, self._replace(live=tuple(live))
+        if writes + 1 < (lifetimes[place] if lifetimes else self.lifetime):
+            live[place] = (key, writes + 1)
+        else:
+            live[place] = (max(live)[0] + 1, 0)
+            if lifetimes:
+                lifetimes[place] = long_tail(random, FEWEST_WRITES, self.lifetime)
+        return key, writes + 1, Keys(tuple(live), self.lifetime, tuple(lifetimes))
 
 
 class Echo(MaelstromWorkload):
@@ -96,11 +125,15 @@ class Echo(MaelstromWorkload):
     functions = ("echo",)
     client = clients.EchoClient
     needs_every_answer = True
+    cannot_show = "bugs that need another payload than text"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
         del options
-        return Stream(lambda _random, n: ("echo", f"Please echo {n}", n + 1), 0, random.getrandbits(64))
+        usual = Stream(lambda _random, n: ("echo", f"Please echo {n}", n + 1), 0, random.getrandbits(64))
+        if not self.run_mix.is_wide:
+            return usual
+        return with_unusual(usual, random, other_values(self.run_mix.takes, "echo"), sent_again("echo"))
 
 
 class UniqueIds(MaelstromWorkload):
@@ -110,6 +143,7 @@ class UniqueIds(MaelstromWorkload):
     summary = "Maelstrom: nodes generate IDs that are unique in the cluster"
     functions = ("generate",)
     client = clients.UniqueIdsClient
+    cannot_show = "an ID that wraps around only after more requests than the run sends"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
@@ -138,7 +172,12 @@ class Converging(MaelstromWorkload):
                 return "read", None, updates
             return self.functions[0], self.update(random, updates), updates + 1
 
-        return Stream(make, 0, random.getrandbits(64))
+        usual = Stream(make, 0, random.getrandbits(64))
+        return with_unusual(usual, random, *self.changes()) if self.run_mix.is_wide else usual
+
+    def changes(self) -> Sequence[Change]:
+        """Return what makes an update unusual. Reads keep their share, by which costs are compared."""
+        return other_values(self.run_mix.takes, self.functions[0]), sent_again(self.functions[0])
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return a quiet period and a read by each client."""
@@ -155,6 +194,11 @@ class Broadcast(Converging):
     functions = ("broadcast", "read")
     client = clients.BroadcastClient
     options: ClassVar[Mapping[str, Any]] = {**Converging.options, "topology": "grid"}
+    cannot_show = "stale reads before the final ones, which it allows"
+
+    def changes(self) -> Sequence[Change]:
+        """Send a message again only if the program takes that: most may rely on unique ones."""
+        return super().changes()[: 2 if "repeated" in self.run_mix.takes else 1]
 
     @classmethod
     def setup(cls, names: Sequence[str], options: Mapping[str, Any]) -> Sequence[Body]:
@@ -169,6 +213,7 @@ class GSet(Converging):
     summary = "Maelstrom: an eventually consistent grow-only set"
     functions = ("add", "read")
     client = clients.SetClient
+    cannot_show = "stale reads before the final ones, which it allows"
 
 
 class GCounter(Converging):
@@ -179,11 +224,22 @@ class GCounter(Converging):
     functions = ("add", "read")
     client = clients.CounterClient
     lowest: ClassVar[int] = 0
+    cannot_show = "wrong reads before the final ones; a lost add as large as one that timed out"
 
     def update(self, random: Random, number: int) -> int:
         """Return a small delta."""
         del number
         return random.randint(self.lowest, 4)
+
+    def changes(self) -> Sequence[Change]:
+        """Return the change to a large delta. There are few sizes, so the sums that may result stay few."""
+        sizes = (1000, 2**31, 2**44) if "int64" in self.run_mix.takes else (1000,)
+
+        def large(op: gen.Invocation, random: Random, _recent: Sequence[gen.Invocation]) -> gen.Invocation:
+            is_large = op.f == "add" and random.random() < LARGE_DELTA_SHARE
+            return op._replace(value=random.choice(sizes) * (-1 if op.value < 0 else 1)) if is_large else op
+
+        return (large,)
 
 
 class PnCounter(GCounter):
@@ -203,12 +259,15 @@ class LinKv(MaelstromWorkload):
     functions = RegisterWorkload.functions
     client = clients.KeyValueClient
     options: ClassVar[Mapping[str, Any]] = {"key_count": KEY_OPTIONS["key_count"]}
+    cannot_show = RegisterWorkload.cannot_show
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
         at_least(options, key_count=1)
         sizes = {**SIZES, "keys": options["key_count"]}
-        return keyed_operations(VOCABULARY._replace(key=int), **sizes, random=random)
+        # Maelstrom itself sends the values 0 to 4, also in a cas on a missing key.
+        mix = Mix(self.run_mix.version, (*self.run_mix.takes, "repeated", "missing-keys"))
+        return keyed_mix(VOCABULARY._replace(key=int), sizes, mix, random)
 
 
 class TxnListAppend(MaelstromWorkload):
@@ -220,23 +279,29 @@ class TxnListAppend(MaelstromWorkload):
     functions = ("txn",)
     client: ClassVar[type[clients.MaelstromClient]] = clients.TransactionClient
     options: ClassVar[Mapping[str, Any]] = {**KEY_OPTIONS, "max_txn_length": 4}
+    wide_options = WIDE_OPTIONS
+    cannot_show = "phantoms; bugs that need a value twice on one key"
     write: ClassVar[str] = "append"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
         at_least(options, max_txn_length=1)
+        mix, longest = self.run_mix, options["max_txn_length"]
+        leaning = Leaning(random.getrandbits(64)) if mix.is_wide else None
 
-        def make(random: Random, keys: Keys) -> tuple[str, Any, Keys]:
+        def make(random: Random, state: tuple[Keys, int]) -> tuple[str, Any, tuple[Keys, int]]:
+            keys, number = state
             txn: list[list[Any]] = []
-            for _ in range(random.randint(1, options["max_txn_length"])):
-                if random.random() < 0.5:
-                    txn.append(["r", random.choice(keys.live)[0], None])
+            for _ in range(draw_length(random, longest) if leaning else random.randint(1, longest)):
+                if random.random() < (leaning.reads(number) if leaning else 0.5):
+                    txn.append(["r", keys.read(random), None])
                 else:
                     key, value, keys = keys.write(random)
                     txn.append([self.write, key, value])
-            return "txn", txn, keys
+            return "txn", txn, (keys, number + 1)
 
-        return Stream(make, Keys.first(options), random.getrandbits(64))
+        usual = Stream(make, (Keys.first(options, mix), 0), random.getrandbits(64))
+        return with_unusual(usual, random, other_step_values(mix.takes)) if mix.takes else usual
 
 
 class TxnRwRegister(TxnListAppend):

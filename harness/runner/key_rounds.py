@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..generators import Liftable, on_threads
 from ..judging.rules import waiting
-from ..judging.rules.attempts import READ_ONLY_TXN
+from ..judging.rules.attempts import READ_ONLY_TXN, READS
 from ..judging.rules.keys import divides_keys
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE
@@ -42,8 +42,14 @@ class KeyRounds:
     """Runs operations to their end. The function says since when they wait, if idle time may be skipped."""
 
     def readable_keys(self) -> list[Any]:
-        """Return the keys of the run that its workload knows how to read."""
-        return [key for key in self._recorder.keys.values() if self._workload.read_back(key, self._options)]
+        """Return the keys of the run that its workload knows how to read.
+
+        A key that was only read, and in vain, is left out: an adapter may raise for what is absent.
+        """
+        attempts = self._recorder.attempts.all
+        owed = {repr(each.key) for each in attempts if each.kind not in READS or each.status == "ok"}
+        keys = (key for name, key in self._recorder.keys.items() if name in owed)
+        return [key for key in keys if self._workload.read_back(key, self._options)]
 
     def run(self, keys: list[Any]) -> int:
         """Run all rounds, and return how many keys were to be read."""

@@ -48,7 +48,7 @@ from ..spec.options import RunOptions as RunOptions  # noqa: PLC0414, TC001  cal
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..spec.run_spec import RunSpec, check_limits, places
-from ..spec.workload_options import with_mix
+from ..spec.workload_options import read_workload_options, with_mix
 from ..store.directory import RunDirectory, is_run
 from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
@@ -115,7 +115,8 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
     if "skip_idle" in defaults and can(system, OWN_CLIENT):
         settings.setdefault(SKIP_IDLE, str(defaults["skip_idle"]))
     workload = _workload(system, options.workload or defaults.get("workload"))
-    system = system.for_run(registry.find("workloads", workload).value, settings)
+    load = registry.find("workloads", workload).value
+    system = system.for_run(load, settings)
     if options.workload is not None:
         of_bugs.pop("workload_options", None)  # they are those of the bug's own workload
     defaults = {**system.defaults, **load_defaults(system, workload, members, settings, seed), **of_bugs}
@@ -126,7 +127,10 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         members=members,
         settings=settings,
         workload=workload,
-        workload_options=_options_for(workload, system, defaults.get("workload_options", {})),
+        workload_options={
+            **_options_for(workload, system, defaults.get("workload_options", {})),
+            **read_workload_options(options.workload_options, [load]),
+        },
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),
         rate=_first(options.rate, defaults.get("rate"), DEFAULT_RATE),
         operation_timeout=_first(options.operation_timeout, defaults.get("operation_timeout"), 1.0),
@@ -136,12 +140,13 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         hosts=options.hosts,
         plan=Plan(seed, 0.0),
     )
+    spec = with_mix(spec, system, load)
     time_limit = _first(options.time_limit, defaults.get("time_limit"), DEFAULT_TIME_LIMIT)
     if options.plan is None:
         check_limits(spec, time_limit)
     plan = _plan(options, system, bugs, spec, time_limit=time_limit, lacks=lacks)
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
-    prepared = prepare_again(with_mix(replace(spec, plan=plan)), options.require)
+    prepared = prepare_again(replace(spec, plan=plan), options.require)
     is_open = options.faults is None and options.plan is None and not bugs
     seeded = dataclasses.replace(options, seed=seed) if is_open else None
     return dataclasses.replace(prepared, asked_faults=tuple(asked), with_default_faults=seeded)
@@ -234,7 +239,7 @@ def _workload(system: type[System], asked: str | None) -> str:
     name = system.workloads[0] if asked is None else asked
     found = registry.find("workloads", name, beside=beside)
     # For a custom workload, only its client knows whether the system supports it.
-    if is_ours(found.value) and name not in system.workloads:
+    if is_ours(found.value) and found.value.name_among(system.workloads) not in system.workloads:
         spoken = ", ".join(system.workloads)
         who = f"The adapter of {system.name}" if can(system, OWN_CLIENT) else system.name
         raise UsageError(f"{who} can't run the workload {name!r}; it supports {spoken}.")

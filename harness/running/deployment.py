@@ -43,7 +43,9 @@ class RunningSystem(Roles):
                 raise UsageError(
                     f"{endpoint} is no URL of {system.name}, which begins with {'://, '.join(system.schemes)}://."
                 )
-        role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
+        role_source(system).check_clients(
+            workload.name_among(system.workloads), (*workload.functions, *workload.other_functions)
+        )
         return spec, ()
 
     def placement(self, run: str) -> Placement:

@@ -60,7 +60,9 @@ class Roles(SteppedNodes):
         if spec.skip_idle and spec.hosts:
             raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
         check_backend(system, spec.on, len(spec.members), len(spec.hosts))
-        role_source(system).check_clients(workload.name, (*workload.functions, *workload.other_functions))
+        role_source(system).check_clients(
+            workload.name_among(system.workloads), (*workload.functions, *workload.other_functions)
+        )
         for entry in spec.plan.faults:
             if entry.when is not None and not (entry.when.on_disk or entry.when.is_of_chase):
                 raise UsageError(
@@ -96,7 +98,9 @@ class Roles(SteppedNodes):
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
         spec, workload = self.spec, self.resolved.workload
         settings, timeout = {**self.system.settings, **spec.settings}, TIMEOUT_SHARE * spec.operation_timeout
-        deployment = Deployment(spec.system, workload.name, settings, timeout, model=workload.model)
+        deployment = Deployment(
+            spec.system, workload.name_among(self.system.workloads), settings, timeout, model=workload.model
+        )
         return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
 
 

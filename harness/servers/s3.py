@@ -30,6 +30,7 @@ class S3Servers(Servers):
     secret_key: ClassVar[str] = "splitbrain"  # noqa: S105  of the run's own servers
     bucket = BUCKET
     workloads: ClassVar[tuple[str, ...]] = ("objects", "plain-objects", "register")
+    takes = ("int64", "negative", "repeated", "missing-keys")
     defaults: ClassVar[Any] = {
         "rate": 40,
         "operation_timeout": 4,

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from random import Random
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec import UNSET
 
@@ -11,13 +12,14 @@ from splitbrain.systems.contract import SECOND
 
 from .. import generators as gen
 from ..judging.gather import claims_of
-from ..judging.rules.thresholds import WAIT_FACTOR
+from ..judging.rules.thresholds import WAIT_FACTOR, simulated_patience
 from ..runner.loop import FINAL_PHASE_TIMEOUT_NS, paced_operations
+from ..runner.read_back import Round, visit_keys
 from ..spec.run_spec import is_quick
 from .bursts import Bursty
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.systems.promise import NodeNote
 
@@ -46,15 +48,35 @@ class Load:
             return Bursty(gen.lift(paced), round(1 / case.rate * SECOND), case.bursts)
         return paced
 
-    def final(self) -> Liftable:
-        """Return the operations that follow once all is quiet. Call it after `main`."""
+    def final(self, lines: Sequence[Mapping[str, Any]]) -> Liftable:
+        """Return the final operations and the reads of every key. `lines` is the growing history."""
         case, workload = self._case, self._workload
         options, random = workload.settle(case.workload_options), Random(f"{case.seed}/final")
         if case.mix is UNSET:  # such a stored run had final operations that knew nothing of the others
             return self._resolved.workload().final_generator(options, random)
         workload.catch_up_seconds = self._resolved.system.recovery
         final = workload.final_generator(options, random)
-        return None if final is None else [gen.sleep(PAUSE_SECONDS), final]
+
+        def read_back(_context: gen.Context) -> Liftable:
+            keys = {
+                repr(line["key"]): line["key"] for line in lines if "key" in line and line["type"] == "ok"
+            }
+            readable = [key for key in keys.values() if workload.read_back(key, options)]
+            if not readable:
+                return None
+            visits = Round(
+                lambda key: workload.read_back(key, options) or {},
+                control=readable[-1],
+                patience=simulated_patience(self._resolved.system.recovery),
+                is_service_owed=lambda: False,  # the check of liveness has seen to that
+                is_divided=False,
+                needs_ok=True,
+            )
+            nodes = len(self._resolved.served(case))
+            return visit_keys(readable, visits, concurrency=case.concurrency, nodes=nodes)
+
+        rounds = [_Once(read_back)] if case.mix.is_wide else []
+        return gen.phases(gen.sleep(PAUSE_SECONDS), final, *rounds) if rounds or final is not None else None
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
         """Tell the workload the notes that it awaits, as far as they are new."""
@@ -65,12 +87,22 @@ class Load:
             self._heard[node] = len(own)
 
 
+@dataclass(frozen=True, slots=True)
+class _Once(gen.Generator):
+    """The generator that `make` returns when its first operation is wanted."""
+
+    make: Callable[[gen.Context], Liftable]
+
+    def op(self, context: gen.Context) -> gen.Answer:
+        return gen.lift(self.make(context)).op(context)
+
+
 def final_timeout(case: RunSpec, resolved: Resolved) -> int:
-    """Return the nanoseconds that final operations may take. A drain of jobs has its own patience."""
-    if case.mix is UNSET or not resolved.workload.awaited_notes:
+    """Return the nanoseconds that final operations may take. They may wait for jobs, or for a key."""
+    if case.mix is UNSET:
         return FINAL_PHASE_TIMEOUT_NS
-    patience: int = claims_of(case, resolved).get("job_patience", 0)
-    return FINAL_PHASE_TIMEOUT_NS + WAIT_FACTOR * patience
+    for_jobs: int = claims_of(case, resolved).get("job_patience", 0) if resolved.workload.awaited_notes else 0
+    return FINAL_PHASE_TIMEOUT_NS + WAIT_FACTOR * max(for_jobs, simulated_patience(resolved.system.recovery))
 
 
 def excuse_for_silence(case: RunSpec, resolved: Resolved) -> str:

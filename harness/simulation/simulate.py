@@ -168,7 +168,7 @@ def simulate(
             nemesis,
             duration=round(case.plan.duration * SECOND),
             recovery=round(case.plan.recovery * SECOND),
-            final=load.final() if load else _rest_of(case),
+            final=load.final(history.lines) if load else _rest_of(case),
             final_timeout=final_timeout(case, resolved),
             interrupted=lambda: is_enough or interrupted(),
             watch=seen,

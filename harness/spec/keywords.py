@@ -61,9 +61,11 @@ def _converted(name: str, value: Any) -> Any:
     if name in LISTS_OF_NAMES:
         names = [each.strip() for each in value.split(",")] if isinstance(value, str) else value
         return tuple(map(read_host, names) if name == "hosts" else (each for each in names if each != "none"))
-    if name in ("nodes", "settings") and isinstance(value, Mapping):
+    if name in ("nodes", "settings", "workload_options") and isinstance(value, Mapping):
         pairs = tuple(as_typed({key: each}) for key, each in value.items())
         return ",".join(pairs) if name == "nodes" else pairs
+    if name == "workload_options" and isinstance(value, str):
+        return (value,)
     if name in ("nodes", "plan"):
         return str(value)
     return tuple(value) if isinstance(value, list) else value

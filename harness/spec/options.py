@@ -70,6 +70,14 @@ class RunKeywords(TypedDict, total=False):
             names="workloads",
         ),
     ]
+    workload_options: Annotated[
+        Mapping[str, Any] | Sequence[str] | None,
+        Option(
+            "NAME=VALUE",
+            "Change an option of the workload, from `splitbrain workloads NAME`.",
+            repeated="--workload-option",
+        ),
+    ]
     faults: Annotated[
         Sequence[str] | None,
         Option(
@@ -334,6 +342,7 @@ class RunOptions:
     require: str | None = None
     hosts: "tuple[NamedHost, ...]" = ()
     fault_interval: float | None = None
+    workload_options: tuple[str, ...] = ()
 
 
 def flag_of(name: str) -> str:

@@ -1,17 +1,101 @@
-"""Chooses the mix of a new run."""
+"""Reads the workload options that a user gives, and chooses the mix of a new run.
+
+Besides its own options, each workload has `mix` and `takes`. A spec keeps those in its `mix`.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import json
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from ..errors import UsageError, meant
+from ..plugins.source_files import is_ours
 from ..workloads.mix import NEWEST, Mix
+from ..workloads.values import kinds_in
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from splitbrain.systems.system import System
+
+    from ..workloads.base import Workload
     from .run_spec import RunSpec
 
+MIX, TAKES = "mix", "takes"
 
-def with_mix(spec: RunSpec) -> RunSpec:
-    """Return a new run with its mix."""
-    return replace(spec, mix=Mix(NEWEST))
+
+def defaults_of(workload: type[Workload]) -> dict[str, Any]:
+    """Return the options of a workload as a new run has them, with `mix`."""
+    if not is_ours(workload):
+        return {**workload.options, MIX: workload.options.get(MIX, 1)}
+    return {**workload.options, **workload.wide_options, MIX: NEWEST}
+
+
+def read_workload_options(words: Sequence[str], workloads: Collection[type[Workload]]) -> dict[str, Any]:
+    """Return the options that were given as NAME=VALUE. Each has to be one of at least one of the workloads.
+
+    Raises:
+        UsageError: a word has another form, or there is no such option.
+    """
+    defaults = {TAKES: ""} | {name: value for each in workloads for name, value in defaults_of(each).items()}
+    options = {}
+    for word in words:
+        name, equals, text = word.partition("=")
+        if not equals:
+            raise UsageError(f"--workload-option takes NAME=VALUE, not {word!r}.")
+        if name not in defaults:
+            raise UsageError(
+                f"The workload {' or '.join(each.name for each in workloads)} has no option {name!r}"
+                f"{meant(name, defaults)}; it has {', '.join(sorted(defaults))}."
+            )
+        is_text = isinstance(defaults[name], str) and not (name == TAKES and text.startswith("["))
+        options[name] = text if is_text else _parsed(text)
+    return options
+
+
+def _parsed(text: str) -> Any:
+    """Return a JSON value, or else the text: the workload then says what it wants instead."""
+    try:
+        return json.loads(text, parse_constant=str)
+    except (ValueError, RecursionError):
+        return text
+
+
+def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> RunSpec:
+    """Return a new run with its mix.
+
+    A user's subclass of a workload may rely on the shape of the operations that it inherits, so it gets the
+    first mix unless it asks for another.
+
+    Raises:
+        UsageError: there is no such mix, or no such kind of value.
+    """
+    options = dict(spec.workload_options)
+    asked = {name: options.pop(name) for name in (MIX, TAKES) if name in options.keys() - workload.options}
+    version = asked.get(MIX, NEWEST if is_ours(workload) else 1)
+    if type(version) is not int or not 1 <= version <= NEWEST:
+        raise UsageError(f"The workload option {MIX} must be a number from 1 to {NEWEST}, not {version!r}.")
+    takes = kinds_in(asked[TAKES], f"The workload option {TAKES}") if TAKES in asked else declared_by(system)
+    return replace(spec, workload_options=options, mix=Mix(version, takes if version > 1 else ()))
+
+
+def declared_by(system: type[System]) -> tuple[str, ...]:
+    """Return the kinds of values that a system takes, or that the class of its only role does.
+
+    What a built-in system declares doesn't pass to a user's subclass, whose own methods or servers may have
+    been written for less.
+
+    Raises:
+        UsageError: there is no such kind.
+    """
+    nodes = [role.node for role in system.roles.values()]
+    for described in (system, *(nodes if len(nodes) == 1 else ())):
+        owner = next((each for each in described.__mro__ if TAKES in vars(each)), None)
+        if owner is None or not isinstance(declared := vars(owner)[TAKES], str | list | tuple):
+            continue  # a class from before the declaration may use its name for something else
+        heirs = described.__mro__[: described.__mro__.index(owner)]
+        if not is_ours(owner) or (declared and all(map(is_ours, heirs))):
+            return kinds_in(declared, f"`{TAKES}` of {system.name}")
+    return ()

@@ -37,6 +37,7 @@ from ..search.verdict import conclude_search
 from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
+from ..spec.members import as_typed
 from ..store.recognise import RUN_SUFFIX
 from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
@@ -86,6 +87,7 @@ def simulate(
     faults: Sequence[str | type[Fault]] | None = None,
     bugs: Sequence[str] = (),
     settings: Mapping[str, Any] | None = None,
+    workload_options: Mapping[str, Any] | None = None,
     client: type[Client] | None = None,
     seconds: float | str | None = None,
     check_determinism: bool = True,
@@ -106,6 +108,7 @@ def simulate(
         faults: those that may happen, by name or class; by default all that the system tolerates.
         bugs: seeded bugs of the system, to see that the test finds them.
         settings: node settings that override the system's own and the random variations.
+        workload_options: options of the workload, such as `{"takes": "all"}`.
         client: of a bare node class; by default sessions that read, write and cas by key.
         seconds: real seconds after which no new run begins. At least one run is made.
         check_determinism: whether the first run is repeated in other processes to compare the traces.
@@ -133,6 +136,7 @@ def simulate(
         None if nodes is None else str(nodes),
         next(iter(workloads), None),
         None if faults is None else allowed,
+        workload_options=tuple(as_typed({name: each}) for name, each in (workload_options or {}).items()),
     )
     if subject.findable and has_python_programs(subject.system) and not is_pinned(hash_seed_of(settings)):
         given |= {"workload": limits.workload, "seeds": numbers, "faults": limits.faults}

@@ -64,6 +64,7 @@ class BackgroundJobs(Workload):
     awaited_notes = (END,)
     options = {"patience": 60.0}
     longest_silence = 86_400.0  # the drain has a deadline of its own
+    cannot_show = "bugs in arguments, results, priorities or schedules, since a job is only an ID"
 
     def __init__(self) -> None:
         self._ledger = _Ledger()

@@ -30,7 +30,7 @@ from ..generators import PENDING, Answer, Completion, Context, Event, Generator
 from .mix import Mix
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
     from random import Random
 
     from ..generators import Liftable
@@ -80,6 +80,12 @@ class Workload(ABC):
     awaited_notes: ClassVar[tuple[str, ...]] = ()
     """The kinds of notes that `take_note` gets during a run."""
     options: ClassVar[Mapping[str, Any]] = {}
+    wide_options: ClassVar[Mapping[str, Any]] = {}
+    """The defaults that differ from those in `options` since the second mix."""
+    cannot_show: ClassVar[str] = ""
+    """The kinds of bugs that a user might expect it to find, and that it doesn't."""
+    same_operations_as: ClassVar[str] = ""
+    """A workload with the same operations. A system that lists that one can be asked to run this one."""
     slow_functions: ClassVar[tuple[str, ...]] = ()
     """Final operations whose work grows with the run, such as reading a whole set. They get more time."""
     longest_silence: ClassVar[float] = 30.0
@@ -119,7 +125,7 @@ class Workload(ABC):
         return not self.model or WITHOUT_SESSIONS.issuperset(self.functions)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """Return the operation with which a real run reads a key at its very end, or None for none."""
+        """Return the operation with which a run reads a key at its very end, or None for none."""
         f = {"register": "read", "cas-register": "read", "kv": "get"}.get(self.model)
         return {"f": f, "key": key} if f in self.functions else None
 
@@ -134,6 +140,11 @@ class Workload(ABC):
     def other_writes(self, number: int) -> Mapping[str, Any]:
         """Return the further functions that change a key, each with a value that no other `number` gives."""
         return {}
+
+    @classmethod
+    def name_among(cls, listed: Collection[str]) -> str:
+        """Return the name by which an adapter knows it, which may list only one with the same operations."""
+        return cls.name if cls.name in listed else cls.same_operations_as or cls.name
 
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return `options` completed by the defaults.
@@ -152,7 +163,7 @@ class Workload(ABC):
                     f"The option {name!r} of the workload {self.name} must be a value like "
                     f"{self.options[name]!r}, not {value!r}."
                 )
-        return {**self.options, **options}
+        return {**self.options, **(self.wide_options if self.run_mix.is_wide else {}), **options}
 
 
 class Operations(Generator):

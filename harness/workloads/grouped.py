@@ -7,10 +7,16 @@ grows with each operation on a key.
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..generators import Answer, Completion, Context, Generator
 from .base import Operations
+from .mix import Mix, long_tail
+
+SHORTEST_LIFE = 12
+"""The fewest operations of a group with a drawn lifetime: enough for several clients to meet there."""
+REVISIT = 0.03
+"""The share of operations that go to any group that there has been."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,3 +57,73 @@ class Grouped(Operations):
         f, value = self.make(random, self.number)
         following = replace(self, number=self.number + 1)
         return context.invocation(f, key, value), following
+
+
+class _Group(NamedTuple):
+    name: str
+    left: int
+    timeouts: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class LiveGroups(Operations):
+    """Like `Grouped`, but each group draws a lifetime of at most `lifetime`, and retired ones are used again.
+
+    `numbered` counts the groups that there have been.
+    """
+
+    make: Callable[[Random, int], tuple[str, Any]]
+    lifetime: int
+    seed: int
+    timeouts: int | None
+    live: tuple[_Group, ...]
+    numbered: int
+    number: int = 0
+
+    def next(self, context: Context) -> Answer:
+        random = Random(self.seed + self.number)
+        live, numbered = self.live, self.numbered
+        if random.random() < REVISIT:
+            key = f"g{random.randrange(numbered)}"
+        else:
+            place = random.randrange(len(live))
+            group = live[place]
+            if group.left <= 0:
+                group, numbered = _Group(f"g{numbered}", _life(random, self.lifetime)), numbered + 1
+            key, live = group.name, (*live[:place], group._replace(left=group.left - 1), *live[place + 1 :])
+        f, value = self.make(random, self.number)
+        following = replace(self, live=live, numbered=numbered, number=self.number + 1)
+        return context.invocation(f, key, value), following
+
+    def after(self, done: Completion) -> Generator:
+        if self.timeouts is None or done.type != "info":
+            return self
+        most = self.timeouts
+
+        def counted(group: _Group) -> _Group:
+            return _Group(group.name, group.left if group.timeouts + 1 < most else 0, group.timeouts + 1)
+
+        live = tuple(counted(group) if group.name == done.invocation.key else group for group in self.live)
+        return replace(self, live=live)
+
+
+def _life(random: Random, most: int) -> int:
+    return long_tail(random, min(SHORTEST_LIFE, most), most)
+
+
+def grouped_mix(
+    make: Callable[[Random, int], tuple[str, Any]],
+    mix: Mix,
+    random: Random,
+    *,
+    groups: int,
+    lifetime: int,
+    timeouts: int | None = None,
+) -> Generator:
+    """Return the operations that `make` returns, in the groups of a mix."""
+    seed = random.getrandbits(64)
+    if not mix.is_wide:
+        return Grouped(make, groups, lifetime, seed, timeouts=timeouts)
+    # The first group has the longest life, so that even a short run has an old one.
+    live = tuple(_Group(f"g{each}", _life(random, lifetime) if each else lifetime) for each in range(groups))
+    return LiveGroups(make, lifetime, seed, timeouts, live, groups)

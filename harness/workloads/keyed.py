@@ -10,9 +10,10 @@ value is often outdated, so a natural share of cas operations fails the comparis
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import accumulate
+from functools import lru_cache
+from itertools import accumulate, pairwise
 from random import Random
 from typing import Any, NamedTuple
 
@@ -20,6 +21,11 @@ from ..errors import UsageError
 from ..generators import Answer, Completion, Context, Generator
 from ..support.random_streams import advance, draw, new_stream
 from .base import Operations
+from .mix import QUIET_FACTOR, Leaning, Mix
+from .unusual_keyed import with_unusual_keyed
+
+LEAST_SHARE = 0.055
+"""No kind of write becomes rarer than this among many reads, since a run has to try each under a fault."""
 
 
 class Kind(NamedTuple):
@@ -78,6 +84,7 @@ class KeyedOperations(Operations):
     numbered: int
     issued: int
     stream: int
+    leaning: Leaning | None = None
 
     def next(self, context: Context) -> Answer:
         stream = advance(self.stream)
@@ -90,7 +97,10 @@ class KeyedOperations(Operations):
             return context.invocation(self.vocabulary.read, name), following
         position = (bits >> 16) % len(self.live)
         key = self.live[position]
-        kind = self.vocabulary.kinds[bisect_right(self.bounds, (bits >> 32) % self.bounds[-1])]
+        bounds = self.bounds
+        if self.leaning is not None:
+            bounds = _leaning(bounds, self.leaning.factor(self.issued))
+        kind = self.vocabulary.kinds[bisect_right(bounds, (bits >> 32) % bounds[-1])]
         if key.known is None and kind.f in self.vocabulary.needs_value:
             f, value = self.vocabulary.read, None
         else:
@@ -130,13 +140,32 @@ class KeyedOperations(Operations):
             numbered,
             issued,
             stream,
+            self.leaning,
         )
 
 
+@lru_cache
+def _leaning(bounds: tuple[int, ...], factor: float) -> tuple[int, ...]:
+    """Return the sums of the weights, with that of the first kind multiplied. That kind is the read."""
+    reads, others = bounds[0] * factor, [later - earlier for earlier, later in pairwise(bounds)]
+    least = LEAST_SHARE * (reads + sum(others)) if 1 < factor < QUIET_FACTOR else 0
+    return tuple(
+        accumulate(round(100 * weight) for weight in (reads, *(max(each, least) for each in others)))
+    )
+
+
 def keyed_operations(
-    vocabulary: Vocabulary, *, keys: int, operations_per_key: int, revisit: float, random: Random
+    vocabulary: Vocabulary,
+    *,
+    keys: int,
+    operations_per_key: int,
+    revisit: float,
+    random: Random,
+    leans: bool = False,
 ) -> Generator:
     """Return the endless stream over `keys` live keys; `revisit` is a share from 0 to 1.
+
+    If it `leans`, the share of reads varies by seed and over time.
 
     Raises:
         UsageError: a number is out of range.
@@ -160,4 +189,11 @@ def keyed_operations(
         keys,
         0,
         new_stream(random),
+        Leaning(new_stream(random)) if leans else None,
     )
+
+
+def keyed_mix(vocabulary: Vocabulary, sizes: Mapping[str, Any], mix: Mix, random: Random) -> Generator:
+    """Return the operations of a mix. `sizes` are the keywords of `keyed_operations`."""
+    usual = keyed_operations(vocabulary, **sizes, random=random, leans=mix.is_wide)
+    return with_unusual_keyed(usual, vocabulary, mix.takes, random) if mix.is_wide else usual

@@ -13,7 +13,7 @@ from typing import Any
 
 from ..generators import Generator
 from .base import Workload
-from .keyed import CAS, READ, WRITE, Kind, Vocabulary, keyed_operations
+from .keyed import CAS, READ, WRITE, Kind, Vocabulary, keyed_mix
 
 
 def _appended(known: Any, argument: str, _result: Any) -> str:
@@ -35,16 +35,17 @@ VOCABULARY = Vocabulary(
 
 
 class KvWorkload(Workload):
-    """Mostly gets, with puts, appends, cas and now and then a delete; values are unique strings."""
+    """Mostly gets, with puts, appends, cas and now and then a delete; values are strings."""
 
     name = "kv"
-    summary = "get, put, append, cas and delete over several keys, unique values"
+    summary = "get, put, append, cas and delete over several keys"
     model = "kv"
     functions = ("get", "put", "append", "cas", "delete")
     options = {"keys": 5, "operations_per_key": 60, "revisit": 0.02}
+    cannot_show = "bugs in ranges, in the expiry of keys, or in operations on several keys"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
-        return keyed_operations(VOCABULARY, **self.settle(options), random=random)
+        return keyed_mix(VOCABULARY, self.settle(options), self.run_mix, random)
 
     def other_writes(self, number: int) -> Mapping[str, Any]:
         return {"append": f"v{number}", "cas": [f"u{number}", f"v{number}"]}

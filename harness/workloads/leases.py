@@ -22,10 +22,12 @@ READS_PER_TTL = 20
 RENEWALS_OF_A_LEASE = (8, 40, 0, 2, 8, 0, 80)
 """The leases take turns: some are never renewed, and some are held through a long fault."""
 REVOKED_ONE_IN = 3
+TTL_FACTORS = (1, 2, 1, 1, 3)
+"""In the second mix, the leases also take turns in how long they live."""
 
 
 class LeaseWorkload(Workload):
-    """`ttl` is the time to live of each lease, in seconds. It sets the pace, too."""
+    """`ttl` is the shortest time to live of a lease, in seconds. It sets the pace, too."""
 
     name = "lease"
     summary = "grant leases on keys, renew them, and revoke them or let them expire"
@@ -33,16 +35,20 @@ class LeaseWorkload(Workload):
     functions = ("grant", "renew", "leased-keys")
     other_functions = ("revoke",)
     options = {"ttl": 2}
+    cannot_show = "a lease that lasts too long; keys that share a lease, or move to another"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         at_least(options, ttl=1)
-        return _Schedule(options["ttl"], new_stream(random), (_Task(0, "grant"), _Task(0, "leased-keys")))
+        tasks = (_Task(0, "grant"), _Task(0, "leased-keys"))
+        return _Schedule(options["ttl"], new_stream(random), tasks, factors=self._factors())
+
+    def _factors(self) -> tuple[int, ...]:
+        return TTL_FACTORS if self.run_mix.is_wide else (1,)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return reads until all keys are gone."""
-        return gen.time_limit(
-            RECOVERY_TIMEOUT_SECONDS + 2 * options["ttl"], gen.delay(RETRY_SECONDS, _UntilEmpty())
-        )
+        seconds = RECOVERY_TIMEOUT_SECONDS + 2 * options["ttl"] * max(self._factors())
+        return gen.time_limit(seconds, gen.delay(RETRY_SECONDS, _UntilEmpty()))
 
 
 class _Task(NamedTuple):
@@ -66,6 +72,7 @@ class _Schedule(Operations):
     stream: int
     tasks: tuple[_Task, ...]
     grants: int = 0
+    factors: tuple[int, ...] = (1,)
 
     def next(self, context: Context) -> Answer:
         task = min(self.tasks, key=lambda each: each.due)
@@ -74,14 +81,17 @@ class _Schedule(Operations):
         key, value, grants, stream = task.key, task.lease, self.grants, advance(self.stream)
         following = []
         if task.f == "grant":
-            key, value, grants = f"{PREFIX}{grants}", self.ttl, grants + 1
+            ttl = self.ttl * self.factors[grants % len(self.factors)]
+            key, value, grants = f"{PREFIX}{grants}", ttl, grants + 1
             following = [task._replace(due=self._after(context.time, GRANTS_PER_TTL))]
         elif task.f == "leased-keys":
             following = [task._replace(due=self._after(context.time, READS_PER_TTL))]
         elif task.f == "renew":
             following = self._next(task, context.time, stream)
         tasks = (*(each for each in self.tasks if each is not task), *following)
-        return context.invocation(task.f, key, value), _Schedule(self.ttl, stream, tasks, grants)
+        return context.invocation(task.f, key, value), replace(
+            self, stream=stream, tasks=tasks, grants=grants
+        )
 
     def after(self, done: Completion) -> Generator:
         if done.type != "ok":

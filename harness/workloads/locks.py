@@ -1,6 +1,6 @@
 """Clients take a lock, read the value that it guards for a while, write it, and release the lock."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
@@ -8,9 +8,10 @@ from typing import Any
 from splitbrain.systems.contract import SECOND
 
 from .. import generators as gen
-from ..generators import Answer, Completion, Context, Generator, Liftable, Pending
+from ..generators import Answer, Completion, Context, Generator, Invocation, Liftable, Pending
 from .base import Operations, Workload, at_least
 from .numbered import numbered
+from .unusual import with_unusual
 
 STEP = SECOND // 20
 """Nanoseconds between two operations of a client."""
@@ -25,11 +26,18 @@ class LockWorkload(Workload):
     functions = ("acquire",)
     other_functions = ("read", "write", "release")
     options = {"locks": 6, "reads": 5}
+    cannot_show = "a release by another client, a second acquire by the holder, or an unfair order"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return the endless stream of critical sections, on every client."""
         at_least(options, locks=1, reads=1)
-        return numbered(gen.each_thread(_Client(options["locks"], options["reads"])), "write")
+        usual = numbered(gen.each_thread(_Client(options["locks"], options["reads"])), "write")
+        return with_unusual(usual, random, _longer_name) if self.run_mix.is_wide else usual
+
+
+def _longer_name(op: Invocation, _random: Random, _recent: Sequence[Invocation]) -> Invocation:
+    """Acquire a lock whose name begins with that of another. Its holder then goes on with it."""
+    return op._replace(key=f"{op.key}0") if op.f == "acquire" else op
 
 
 @dataclass(frozen=True, slots=True)

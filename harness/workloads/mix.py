@@ -4,19 +4,73 @@ A stored run has a seed, and not a list of operations. So a mix never changes on
 what a generator draws needs a new version, and the old one stays for the runs that name it.
 
     1   the usual operations on a few live keys, in fixed shares
+    2   also unusual ones (`unusual.py`), in shares that vary, and with declared values (`values.py`)
 """
 
 from __future__ import annotations
 
-from typing import Annotated
+from dataclasses import dataclass
+from math import isqrt, log
+from typing import TYPE_CHECKING, Annotated
 
 from msgspec import Meta, Struct
 
-NEWEST = 1
+from ..support.random_streams import below
+
+if TYPE_CHECKING:
+    from random import Random
+
+NEWEST = 2
+
+FIRST_STRETCH = 64
+"""Operations in even shares, so that even a short run tries each kind. Later stretches grow longer."""
+READ_FACTORS = (1.0, 6.0, 0.25)
+"""By these the weight of reads is multiplied: an even mix, mostly reads, and mostly writes."""
+QUIET_FACTOR, FIRST_QUIET_STRETCH = 50.0, 3
+"""A longer run also has stretches with hardly any write, in which caches fill and keys grow old."""
 
 
 class Mix(Struct, frozen=True, forbid_unknown_fields=True):
     """The version of the generators, and the kinds of values that the system has declared."""
 
     version: Annotated[int, Meta(ge=1, le=NEWEST)] = 1
-    values: tuple[str, ...] = ()
+    takes: tuple[str, ...] = ()
+
+    @property
+    def is_wide(self) -> bool:
+        """Whether it has unusual operations."""
+        return self.version > 1
+
+
+@dataclass(frozen=True, slots=True)
+class Leaning:
+    """How far each stretch of a run leans towards reads. Half of them lean as the seed's favourite does."""
+
+    seed: int
+
+    def factor(self, number: int) -> float:
+        """Return the factor on the weight of reads, at the operation with this number."""
+        stretch = isqrt(number // FIRST_STRETCH)
+        if not stretch:
+            return 1.0
+        if below(self.seed, 2 * stretch, 2):
+            return READ_FACTORS[below(self.seed, 0, len(READ_FACTORS))]
+        factors = (*READ_FACTORS, QUIET_FACTOR) if stretch >= FIRST_QUIET_STRETCH else READ_FACTORS
+        return factors[below(self.seed, 2 * stretch + 1, len(factors))]
+
+    def reads(self, number: int, usual: float = 0.5) -> float:
+        """Return the share of reads, where an even mix has the share `usual`."""
+        weight = usual * self.factor(number)
+        return weight / (weight + 1 - usual)
+
+
+def long_tail(random: Random, least: int, most: int) -> int:
+    """Draw a size that exceeds n times `least` once in n draws (Pareto). It is at most `most`."""
+    return min(most, int(least / (1 - random.random())))
+
+
+def skewed(random: Random, count: int) -> int:
+    """Draw a number below `count`, each half as often as the one before, as Elle draws its keys."""
+    while (number := int(random.expovariate(log(2)))) >= count:
+        pass
+    return number

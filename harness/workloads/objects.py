@@ -4,15 +4,17 @@ Hot keys bring races. On cold keys a lost or damaged object is not covered up by
 "h17:300000" names an object and its size in bytes, from which an adapter derives the body.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from random import Random
 from typing import Any, ClassVar
 
 from .. import generators as gen
-from ..generators import Liftable
+from ..generators import Invocation, Liftable
 from .base import Workload, at_least
 from .keyed import CAS, WRITE, Kind, Vocabulary, keyed_operations
+from .unusual import sent_again, with_unusual
+from .unusual_keyed import written
 
 MEDIUM_BYTES = 300_000
 """More than stores keep inline with the metadata."""
@@ -40,6 +42,7 @@ class ObjectsWorkload(Workload):
     model = "objects"
     functions: ClassVar[tuple[str, ...]] = ("get", "list", "put", "delete", "cas")
     options = {"hot_keys": 3, "cold_keys": 100, "largest": 6_000_000}
+    cannot_show = "bugs in odd names, in listings of many pages, in versions or in metadata"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         at_least(options, hot_keys=1, cold_keys=1, largest=0)
@@ -53,10 +56,15 @@ class ObjectsWorkload(Workload):
                 operations_per_key=OPERATIONS_PER_KEY,
                 revisit=0.02,
                 random=random,
+                leans=self.run_mix.is_wide,
             )
             for name in ("hot", "cold")
         ]
-        return gen.mix(streams, random, weights=[3, 1])
+        usual = gen.mix(streams, random, weights=[3, 1])
+        if not self.run_mix.is_wide:
+            return usual
+        again = [sent_again("put")] if "repeated" in self.run_mix.takes or "cas" not in self.functions else []
+        return with_unusual(usual, random, _of_another_put, *again)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return a get."""
@@ -73,6 +81,16 @@ class PlainObjectsWorkload(ObjectsWorkload):
     name = "plain-objects"
     summary = "put, get, list and delete, of small and large objects"
     functions = ("get", "list", "put", "delete")
+
+
+def _of_another_put(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
+    """Let a cas name any recent object, and a put store the body of another key."""
+    if op.f == "cas" and (values := written(recent)):
+        return op._replace(value=[random.choice(values), op.value[1]])
+    # Each body goes to at most one other key: from a hot to a cold one, which it has not been sent to.
+    hot = written([each for each in recent if each.key.startswith("hot/")])
+    unsent = [value for value in hot if written(recent).count(value) == 1]
+    return op._replace(value=unsent[0]) if op.f == "put" and op.key.startswith("cold/") and unsent else op
 
 
 def _value(prefix: str, largest: int, number: int) -> str:

@@ -1,16 +1,25 @@
 """Transactions that read by predicate, insert and delete, on groups of a few rows."""
 
 from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
 
-from ..generators import Generator
+from ..generators import Answer, Completion, Context, Event, Generator, Invocation
+from ..generators.base import Wrapper
+from ..support.random_streams import fraction, new_stream
 from .base import Workload, at_least
-from .grouped import Grouped
+from .grouped import grouped_mix
 
 BANDS, BAND = 3, 10**7
 """A value is a multiple of `BAND`, which predicates select by, plus a number of its own in its group."""
 MAX_STEPS = 3
+REMEMBERED = 32
+"""Groups whose returning row is known to be there. In any other it is upserted."""
+WRITE_FIRST_SHARE = 0.15
+"""In the second mix, the share of transactions that begin with a write and then read."""
+RETURNING_SHARE = 0.3
+"""The share of transactions that insert or delete the returning row, if no other is doing that."""
 
 
 class Predicates(Workload):
@@ -24,25 +33,78 @@ class Predicates(Workload):
     model = "closed-predicate"
     functions = ("txn",)
     options = {"groups": 2, "rows": 4, "lifetime": 10}
+    cannot_show = (
+        "bugs that need a duplicate insert, a null, or a race between a delete and an insert of one key"
+    )
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, rows=2, lifetime=1)
-        rows = list(range(options["rows"]))
+        rows, mix = list(range(options["rows"])), self.run_mix
 
         def transaction(random: Random, number: int) -> tuple[str, Any]:
             steps = [_read(random, rows)]
             for place in range(random.randint(1, MAX_STEPS - 1)):
-                own = (number * MAX_STEPS + place) % BAND
+                own = (number * MAX_STEPS + place + mix.is_wide) % BAND  # 0 would name the returning row
                 steps.append(_read(random, rows) if random.random() < 0.3 else _write(random, rows, own))
-            return "txn", steps
+            is_reversed = mix.is_wide and random.random() < WRITE_FIRST_SHARE
+            return "txn", steps[::-1] if is_reversed else steps
 
-        return Grouped(transaction, options["groups"], options["lifetime"], random.getrandbits(64))
+        usual = grouped_mix(transaction, mix, random, groups=options["groups"], lifetime=options["lifetime"])
+        return _Returning(usual, len(rows), new_stream(random)) if mix.is_wide else usual
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
         return {"f": "txn", "key": key, "value": [["rp", True, None]]}
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
         return {"f": "txn", "key": key, "value": [["w", 0, number]]}
+
+
+@dataclass(frozen=True, slots=True)
+class _Returning(Wrapper):
+    """Lets some transactions end by inserting and deleting one more row of their group, in turn.
+
+    PostgreSQL's repeatable read lets a key come back beside its old row, on purpose, if the delete and the
+    insert overlap. That would fail every run at snapshot isolation. So only one transaction at a time names
+    this row, and none does after a timeout.
+    """
+
+    row: int
+    seed: int
+    number: int = 0
+    present: tuple[Any, ...] = ()
+    """The last groups that have the row."""
+    busy: tuple[Any, ...] = ()
+    """The groups in which a transaction that names it may still commit."""
+
+    def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
+        key, following = invocation.key, replace(self, inner=inner, number=self.number + 1)
+        if key in self.busy or fraction(self.seed, self.number) >= RETURNING_SHARE:
+            return invocation, following
+        # The other values of the first band count up from 0, and no other delete selects that band.
+        step = self._delete if key in self.present else ["w", self.row, BAND - 1 - self.number % BAND]
+        return invocation._replace(value=[*invocation.value, step]), replace(
+            following, busy=(*self.busy, key)
+        )
+
+    def update(self, context: Context, event: Event) -> Generator:
+        own = replace(self, inner=self.inner.update(context, event))
+        if not isinstance(event, Completion) or event.type == "info":
+            return own
+        key, last = event.invocation.key, event.invocation.value[-1]
+        if last != self._delete and last[:2] != ["w", self.row]:
+            return own
+        present = self.present
+        if event.type == "ok":
+            present = (*present[-REMEMBERED:], key) if last[0] == "w" else _without(present, key)
+        return replace(own, present=present, busy=_without(self.busy, key))
+
+    @property
+    def _delete(self) -> list[Any]:
+        return ["delete-where", ["keys", [self.row]], None]
+
+
+def _without(keys: tuple[Any, ...], key: Any) -> tuple[Any, ...]:
+    return tuple(each for each in keys if each != key)
 
 
 def _band(number: int) -> list[Any]:
@@ -61,11 +123,7 @@ def _read(random: Random, rows: list[int]) -> list[Any]:
 
 
 def _write(random: Random, rows: list[int], number: int) -> list[Any]:
-    """Return a write. Only rows that are inserted once are deleted, so no key ever comes back.
-
-    PostgreSQL's repeatable read lets a key come back beside its old row, on purpose. That would fail every
-    run at snapshot isolation.
-    """
+    """Return a write. Only rows that are inserted once are deleted; `_Returning` says why."""
     value = random.randrange(BANDS - 1) * BAND + number
     writes: list[list[Any]] = [
         ["w", random.choice(rows), value],

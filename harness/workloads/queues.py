@@ -14,6 +14,8 @@ from ..generators import Answer, Completion, Context, Generator, Liftable, Pendi
 from .base import Operations, Workload
 from .final import RETRY_SECONDS, after_recovery
 from .numbered import numbered
+from .tides import Tides
+from .unusual import other_values, sent_again, with_unusual
 
 KEY = "queue"
 STUCK_AFTER = 3 * SECOND
@@ -21,26 +23,50 @@ STUCK_AFTER = 3 * SECOND
 
 
 class QueueWorkload(Workload):
-    """Three enqueues to two dequeues, so the queue always holds messages that a fault can lose.
+    """The queue fills and runs empty in turn. In the first mix it grows, by 3 enqueues to 2 dequeues.
 
     `redelivery` is how many seconds the drain goes on after the last message: a broker may hold back one
     that it gave to a client who never acknowledged it.
     """
 
     name = "queue"
-    summary = "enqueue and dequeue unique numbers; drain the queue after recovery"
+    summary = "enqueue and dequeue numbers; drain the queue after recovery"
     model = "drained-queue"
     functions = ("enqueue", "dequeue")
     other_functions = ("final-dequeue",)
     options = {"redelivery": 3.0}
+    cannot_show = "messages that come twice or out of order, which `fifo-queue` forbids"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        if self.run_mix.is_wide:
+            changes = other_values(self.run_mix.takes, "enqueue"), sent_again("enqueue")
+            return with_unusual(Tides(KEY, random.getrandbits(64)), random, *changes)
         kinds = [gen.repeat({"f": f, "key": KEY}) for f in self.functions]
         return numbered(gen.mix(kinds, random, weights=[3, 2]), "enqueue")
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return dequeues by all clients until the queue stays empty."""
         return after_recovery("enqueue", KEY, Drain(round(options["redelivery"] * SECOND)))
+
+
+class FifoQueue(Workload):
+    """The operations of `queue`, for a queue that delivers each message once, and in order."""
+
+    name = "fifo-queue"
+    summary = "as queue, and messages have to come out once and in order"
+    model = "fifo-queue"
+    functions = QueueWorkload.functions
+    options = QueueWorkload.options
+    same_operations_as = QueueWorkload.name
+    cannot_show = "bugs that need equal messages, which `queue` sends"
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        tides = Tides(KEY, random.getrandbits(64))
+        return with_unusual(tides, random, other_values(self.run_mix.takes, "enqueue"))
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        """Return dequeues by all clients until the queue stays empty."""
+        return after_recovery("enqueue", KEY, Drain(round(options["redelivery"] * SECOND), f="dequeue"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +83,7 @@ class Drain(Operations):
     last_new_message: int = 0
     deliveries: Counter[str] = field(default_factory=Counter)
     """How often each message came. All states of one drain share it."""
+    f: str = "final-dequeue"
 
     def next(self, context: Context) -> Answer:
         if self.drained:
@@ -64,7 +91,7 @@ class Drain(Operations):
         if context.time < self.not_before:
             return Pending(self.not_before), self
         following = replace(self, last_message=context.time) if self.last_message is None else self
-        return context.invocation("final-dequeue", KEY), following
+        return context.invocation(self.f, KEY), following
 
     def after(self, done: Completion) -> Generator:
         """Go on at once after a message, and slowly after anything else."""

@@ -16,6 +16,7 @@ class Requests(Workload):
     summary = "requests that must take effect exactly once"
     functions = ("request",)
     most_operations = 1000
+    cannot_show = "bugs that depend on what a request says, since all are alike"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         return Grouped(lambda _random, _number: ("request", None), 1, 1, random.getrandbits(64))

@@ -16,6 +16,8 @@ from splitbrain.systems.contract import SECOND
 
 from ..generators import Answer, Context, Generator, Liftable, each_thread, sleep
 from .base import Operations, Workload, at_least
+from .mix import Leaning
+from .unusual import other_values, with_unusual
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,13 +27,17 @@ class Accesses(Operations):
     keys: int
     seed: int
     number: int = 0
+    leaning: Leaning | None = None
 
     def next(self, context: Context) -> Answer:
         random = Random(f"{self.seed}/{self.number}")
-        (f,) = random.choices(("get", "put", "delete"), (8, 1, 1))
+        gets = 8 * min(1, self.leaning.factor(self.number)) if self.leaning else 8  # writes are rare enough
+        (f,) = random.choices(("get", "put", "delete"), (gets, 1, 1))
         (key,) = random.choices(range(self.keys), [1 / (1 + each) for each in range(self.keys)])
         value = self.number if f == "put" else None
-        return context.invocation(f, f"k{key}", value), Accesses(self.keys, self.seed, self.number + 1)
+        return context.invocation(f, f"k{key}", value), Accesses(
+            self.keys, self.seed, self.number + 1, self.leaning
+        )
 
 
 class SessionsWorkload(Workload):
@@ -42,10 +48,14 @@ class SessionsWorkload(Workload):
     model = "kv"
     functions = ("get", "put", "delete")
     options = {"keys": 10}
+    cannot_show = "bugs that need many keys, a value twice, or a move to another replica without a fault"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, keys=1)
-        return Accesses(options["keys"], random.getrandbits(64))
+        if not self.run_mix.is_wide:
+            return Accesses(options["keys"], random.getrandbits(64))
+        usual = Accesses(options["keys"], random.getrandbits(64), leaning=Leaning(random.getrandbits(64)))
+        return with_unusual(usual, random, other_values(self.run_mix.takes, "put"))
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Give the replicas time to agree, then read all keys on every thread."""

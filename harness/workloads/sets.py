@@ -9,6 +9,7 @@ from ..generators import Liftable
 from .base import Workload
 from .final import after_recovery, until_converged, until_ok
 from .numbered import numbered
+from .unusual import other_values, sent_again, with_unusual
 
 KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
@@ -18,17 +19,23 @@ READ_SECONDS = 0.1
 
 
 class SetWorkload(Workload):
-    """Each number is added once. When the cluster has recovered, every client reads the whole set."""
+    """Clients add numbers. When the cluster has recovered, every client reads the whole set."""
 
     name = "set"
-    summary = "add unique numbers to a set; every client reads it after recovery"
+    summary = "add numbers to a set; every client reads it after recovery"
     model = "g-set"
     functions: ClassVar[tuple[str, ...]] = ("add",)
     other_functions = ("final-read",)
     slow_functions = ("final-read",)
+    cannot_show = "stale reads; an element that is gone for a while, which `set-full` sees; bugs in removals"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        return numbered(gen.repeat({"f": "add", "key": KEY}), "add")
+        adds = gen.repeat({"f": "add", "key": KEY})
+        if not self.run_mix.is_wide:
+            return numbered(adds, "add")
+        takes = self.run_mix.takes
+        again = [sent_again("add")] if "repeated" in takes else []
+        return with_unusual(numbered(adds, "add", first=0), random, other_values(takes, "add"), *again)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return one successful read by each client, and more until the replicas have caught up."""
@@ -44,6 +51,7 @@ class SetFull(SetWorkload):
     name = "set-full"
     summary = "as set, and clients also read it while they add"
     functions = ("add", "read")
+    cannot_show = "stale reads, which it allows; bugs in removals"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         reads = gen.stagger(READ_SECONDS, gen.repeat({"f": "read", "key": KEY}), random)

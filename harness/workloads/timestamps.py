@@ -17,6 +17,7 @@ class Timestamps(Workload):
     summary = "request unique ids, and timestamps that must be later than a given one"
     functions = ("stamp", "id")
     most_operations = 1000
+    cannot_show = "a counter that wraps around only after more requests than the run sends"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         return _Requests(new_stream(random))

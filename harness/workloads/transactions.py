@@ -1,17 +1,64 @@
-"""Transactions on small groups of cells: accounts, lists and registers."""
+"""Transactions on small groups of cells: accounts, lists and registers.
+
+The steps of a transaction are drawn as in Elle (`elle.txn/wr-txns`): one to four reads and writes, whose
+cells may repeat. Each cell is used half as often as the one before. Unlike there, a few transactions are
+much longer, and the share of reads varies.
+"""
 
 from abc import abstractmethod
-from collections.abc import Mapping
-from functools import partial
+from collections.abc import Collection, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from ..generators import Generator
+from ..generators import Generator, Invocation
 from .base import Workload, at_least
-from .grouped import Grouped
+from .final import FIRST_PROBE
+from .grouped import grouped_mix
+from .mix import Leaning, long_tail, skewed
+from .unusual import Change, with_unusual
+from .values import unusual_value
 
 TIMEOUTS_PER_BANK = 20
 """About twelve of these are transfers, whose subsets the check has to tell apart."""
+USUAL_STEPS, LONG_SHARE = 4, 0.025
+"""The most steps of a usual transaction, and the share of those that have more."""
+LONGEST, LIFETIME = 120, 256
+CELLS = 12
+"""About as many as in Elle, and enough for one name to begin with another."""
+BLIND_SHARE = 0.3
+"""The share of the transactions of `rw-register` that may write a register without having read it."""
+OTHER_STRETCH = 32
+"""In every fourth stretch of this length, the transactions of `long-fork` are like those of `rw-register`."""
+SELF_TRANSFER_SHARE, LARGE_AMOUNT_SHARE = 0.03, 0.02
+
+
+def draw_length(random: Random, longest: int) -> int:
+    """Draw how many steps a transaction has."""
+    if random.random() < LONG_SHARE:
+        return long_tail(random, min(USUAL_STEPS + 1, longest), longest)
+    return random.randint(1, min(USUAL_STEPS, longest))
+
+
+def draw_steps(
+    write: str, cells: Sequence[str], random: Random, *, longest: int, number: int, reads: float
+) -> list[Any]:
+    """Draw the steps of a transaction, of which the share `reads` are reads. No value is written twice."""
+    length, first = draw_length(random, longest), number * longest % (FIRST_PROBE - longest)
+    is_spread = length > USUAL_STEPS and random.random() < 0.5
+    chosen = [random.choice(cells) if is_spread else cells[skewed(random, len(cells))] for _ in range(length)]
+    return [
+        ["r", cell, None] if random.random() < reads else [write, cell, first + place]
+        for place, cell in enumerate(chosen)
+    ]
+
+
+def other_step_values(takes: Collection[str]) -> Change:
+    """Return the change that gives a transaction's writes values of the kinds that the system takes."""
+
+    def change(op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
+        return op._replace(value=[[f, cell, unusual_value(v, takes, random)] for f, cell, v in op.value])
+
+    return change
 
 
 class Bank(Workload):
@@ -23,6 +70,8 @@ class Bank(Workload):
     initial = {}
     functions = ("transfer", "read")
     options = {"groups": 4, "accounts": 4, "lifetime": 40}
+    wide_options = {"lifetime": LIFETIME}
+    cannot_show = "write skew or a race at a credit limit, since no transfer has to be refused"
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
         return {"f": "read", "key": key, "value": [f"a{number}" for number in range(options["accounts"])]}
@@ -30,16 +79,23 @@ class Bank(Workload):
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, accounts=2, lifetime=1)
         accounts = [f"a{number}" for number in range(options["accounts"])]
+        mix = self.run_mix
+        leaning = Leaning(random.getrandbits(64)) if mix.is_wide else None
 
         def operation(random: Random, number: int) -> tuple[str, Any]:
-            if random.random() < 0.4:
+            if random.random() < (leaning.reads(number, 0.4) if leaning else 0.4):
                 return "read", accounts
             source, target = random.sample(accounts, 2)
             # No two transfers move the same amount, so a balance shows which ones it includes.
-            return "transfer", {"from": source, "to": target, "amount": 1 + number}
+            amount = 1 + number
+            if mix.is_wide and random.random() < SELF_TRANSFER_SHARE:
+                target = source
+            if "int64" in mix.takes and random.random() < LARGE_AMOUNT_SHARE:
+                amount += random.choice((2**31, 2**53))
+            return "transfer", {"from": source, "to": target, "amount": amount}
 
-        seed = random.getrandbits(64)
-        return Grouped(operation, options["groups"], options["lifetime"], seed, timeouts=TIMEOUTS_PER_BANK)
+        sizes = {name: options[name] for name in ("groups", "lifetime")}
+        return grouped_mix(operation, mix, random, **sizes, timeouts=TIMEOUTS_PER_BANK)
 
 
 class OnCells(Workload):
@@ -48,16 +104,32 @@ class OnCells(Workload):
     functions = ("txn",)
     cells = "registers"
     least_cells = 1
+    write = "w"
 
     @abstractmethod
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
-        """Return the steps of the transaction with this number."""
+        """Return the steps of the transaction with this number, in the first mix."""
+
+    def wide_steps(
+        self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
+    ) -> list[Any]:
+        """Return them in the second mix, where `reads` is the share of reads."""
+        longest = options.get("longest", USUAL_STEPS)
+        return draw_steps(self.write, cells, random, longest=longest, number=number, reads=reads)
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         least = {"groups": 1, self.cells: self.least_cells, "longest": 1, "lifetime": 1}
         at_least(options, **{name: bound for name, bound in least.items() if name in options})
-        steps, seed = partial(self.steps, self._names(options), options), random.getrandbits(64)
-        return Grouped(lambda *drawn: ("txn", steps(*drawn)), options["groups"], options["lifetime"], seed)
+        cells, mix = self._names(options), self.run_mix
+        leaning = Leaning(random.getrandbits(64)) if mix.is_wide else None
+
+        def transaction(random: Random, number: int) -> tuple[str, Any]:
+            if leaning is None:
+                return "txn", self.steps(cells, options, random, number)
+            return "txn", self.wide_steps(cells, options, random, number, leaning.reads(number))
+
+        usual = grouped_mix(transaction, mix, random, groups=options["groups"], lifetime=options["lifetime"])
+        return with_unusual(usual, random, other_step_values(mix.takes)) if mix.takes else usual
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
         return {"f": "txn", "key": key, "value": [["r", cell, None] for cell in self._names(options)]}
@@ -73,7 +145,9 @@ class ListAppends(OnCells):
     summary = "transactions that read lists and append to them"
     model = "list-append"
     options = {"groups": 4, "lists": 4, "longest": 3, "lifetime": 40}
-    cells = "lists"
+    wide_options = {"lists": CELLS, "longest": LONGEST, "lifetime": LIFETIME}
+    cannot_show = "phantoms; bugs that need an element twice, which would hide the order of appends"
+    cells, write = "lists", "append"
 
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
         chosen = random.sample(cells, random.randint(1, min(options["longest"], len(cells))))
@@ -87,16 +161,18 @@ class ListAppends(OnCells):
 
 
 class RwRegisters(OnCells):
-    """Transactions that read each register before they write it; each value is written once.
+    """Transactions of reads and writes on the registers of a group; each value is written once.
 
-    So the order in which values took each other's place is known, and checking is nearly linear at every
-    isolation level (`checkers/isolation/register_versions.py`).
+    Most read a register before they write it, and in the first mix all do. That tells in which order values
+    took each other's place, for which the checker otherwise has to search (`isolation/register_versions.py`).
     """
 
     name = "rw-register"
-    summary = "transactions that read registers and then write some of them"
+    summary = "transactions that read and write registers"
     model = "rw-register"
     options = {"groups": 4, "registers": 4, "longest": 3, "lifetime": 40}
+    wide_options = {"registers": CELLS, "longest": LONGEST, "lifetime": 100}
+    cannot_show = "phantoms; a lost write that another overwrites before it is read"
 
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
         chosen = random.sample(cells, random.randint(1, min(options["longest"], len(cells))))
@@ -106,6 +182,16 @@ class RwRegisters(OnCells):
             if random.random() < 0.5
         ]
         return [*(["r", cell, None] for cell in chosen), *writes]
+
+    def wide_steps(
+        self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
+    ) -> list[Any]:
+        steps = super().wide_steps(cells, options, random, number, reads)
+        if random.random() < BLIND_SHARE:
+            return steps
+        first = {cell: f for f, cell, _ in reversed(steps)}
+        steps = [*(["r", cell, None] for cell, f in first.items() if f != "r"), *steps]
+        return steps[-options["longest"] :]
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
         writes = [["w", cell, number] for cell in self._names(options)]
@@ -119,9 +205,19 @@ class LongForks(OnCells):
     summary = "single writes, and reads of all registers at once"
     model = "rw-register"
     options = {"groups": 4, "registers": 4, "lifetime": 16}
+    wide_options = {"lifetime": 64}
+    cannot_show = "phantoms; bugs of long transactions"
     least_cells = 2
 
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
         if random.random() < 0.5:
             return [["w", random.choice(cells), number]]
         return [["r", cell, None] for cell in random.sample(cells, len(cells))]
+
+    def wide_steps(
+        self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
+    ) -> list[Any]:
+        # A pass rules out every anomaly of a level, so some transactions have to allow the others.
+        if number // OTHER_STRETCH % 4 == 3:
+            return super().wide_steps(cells, options, random, number, reads)
+        return self.steps(cells, options, random, number * USUAL_STEPS % FIRST_PROBE)

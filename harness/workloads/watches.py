@@ -7,7 +7,7 @@ resumed after its last event. One that is compacted is resumed at the oldest rev
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
@@ -19,9 +19,10 @@ from ..generators import PENDING, Answer, Completion, Context, Event, Generator,
 from ..support.random_streams import advance, draw, new_stream
 from .base import Operations, Workload, at_least
 from .final import FIRST_PROBE, RECOVERY_TIMEOUT_SECONDS
+from .unusual import other_values, sent_again, with_unusual
 
 PREFIX = "watch/"
-KEYS = 8
+KEYS, COLD_KEYS = 8, 40
 WRITES_OF_A_KEY = ("put", "delete", "put", "put", "delete")
 POLL_INTERVAL_NS = SECOND // 10
 POLLS_OF_SHORT_WATCH = 6
@@ -40,16 +41,29 @@ class WatchWorkload(Workload):
     functions = ("put", "delete")
     other_functions = ("watch", "poll")
     options = {"watchers": 3}
+    cannot_show = "events of keys outside the prefix, or several changes in one revision"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return the endless stream of writes, watches and polls."""
         at_least(options, watchers=1)
-        return _Traffic(options["watchers"], new_stream(random))
+        usual, takes = _Traffic(options["watchers"], new_stream(random)), self.run_mix.takes
+        if not self.run_mix.is_wide:
+            return usual
+        again = [sent_again("put")] if "repeated" in takes else []
+        return with_unusual(usual, random, _other_key, other_values(takes, "put"), *again)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return a last write by each long watcher, which its old watch and a replay of all should reach."""
         watchers = gen.on_threads(range(options["watchers"]), gen.each_thread(_Final()))
         return gen.time_limit(RECOVERY_TIMEOUT_SECONDS + MAX_REPLAY_SECONDS, watchers)
+
+
+def _other_key(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
+    """Take a write to the key of the last one, or to a cold key, which may begin with another."""
+    if op.f not in WRITES_OF_A_KEY:
+        return op
+    last = [each.key for each in recent if each.f in WRITES_OF_A_KEY][:1]
+    return op._replace(key=random.choice([*last, f"{PREFIX}{random.randrange(COLD_KEYS)}"]))
 
 
 @dataclass(frozen=True, slots=True)

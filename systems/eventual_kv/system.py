@@ -15,6 +15,7 @@ class EventualKv(System):
     # A second replica would write the same value again, later than what the session does next.
     client = SessionRequests("get", "put", "delete", unrepeatable=("put", "delete"))
     workloads = ("sessions",)
+    takes = "all"
     promises = ("session-guarantees", "convergence")
     settings = {"interval": 0.05}
     variations = {"interval": (0.02, 0.1)}

@@ -13,6 +13,7 @@ class KvSystem(System):
     summary = "one durable key-value node: write-ahead log, sync before the answer"
     roles = {"server": Role(KvNode, fixed=True)}
     workloads = ("kv", "register")
+    takes = "all"
     recovery = 2.0
     progress = (NotePattern("applied"),)
     milestones = {

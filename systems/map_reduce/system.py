@@ -22,6 +22,7 @@ class MapReduce(System):
     roles = {"coordinator": Role(Coordinator, fixed=True), "worker": Role(Worker, 3, least=2)}
     client = Jobs()
     workloads = ("jobs",)
+    takes = "all"
     settings = {"maps": 2, "reduces": 2, "ping": 0.1, "patience": 0.5, "straggling": 0.2, "most_jobs": 16}
     variations = {"maps": (4,), "reduces": (1, 4), "patience": (0.2,), "straggling": (0.1,)}
     promises = ("jobs",)

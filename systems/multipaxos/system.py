@@ -11,6 +11,7 @@ class MultiPaxos(System):
     name = "multipaxos"
     summary = "Multi-Paxos: a replicated key-value store (Lamport 2001, section 3)"
     roles = {"server": Role(Server, 3, least=3)}
+    takes = "all"
     settings = {"heartbeat": 0.05, "patience": 0.4, "retry": 0.1}
     variations = {"patience": (0.2, 0.8), "heartbeat": (0.02,), "attempt_timeout": (0.1,)}
     promises = ("linearizable", "consensus", "state-machine-safety")

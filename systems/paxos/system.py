@@ -36,6 +36,7 @@ class Paxos(System):
     }
     client = Proposals("propose")
     workloads = ("consensus",)
+    takes = "all"
     settings = {"patience": 0.05, "distinguished": True}
     variations = {
         "patience": (0.005, 0.3),

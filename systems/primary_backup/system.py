@@ -12,6 +12,7 @@ class PrimaryBackup(System):
     name = "primary-backup"
     summary = "primary and backup, switched by a view service (Alsberg & Day 1976)"
     roles = {"view_service": Role(ViewService, fixed=True), "server": Role(Server, 3, least=2)}
+    takes = "all"
     settings = {"ping": 0.05, "patience": 0.4}
     variations = {"ping": (0.02,), "patience": (0.15, 0.8)}
     leaders = {

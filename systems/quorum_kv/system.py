@@ -14,6 +14,7 @@ class QuorumKv(System):
     # A second replica would write the same value again, under a higher version.
     client = KeyValueRequests("read", "write", unrepeatable=("write",))
     workloads = ("read-write",)
+    takes = "all"
     settings = {"retry": 0.1}
     variations = {"retry": (0.02, 0.5)}
     recovery = 2.0

@@ -26,6 +26,7 @@ class RaftSystem(System):
         "bank",
     )
     client: ClassVar[Requests] = TransactionalRequests()
+    takes = "all"
     settings = DEFAULTS
     recovery = 3.0
     tolerates_outsiders = True

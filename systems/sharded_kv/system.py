@@ -15,6 +15,7 @@ class ShardedKv(System):
     roles = {"map": Role(MapServer, 3, least=3), "replica": Role(Replica, 3, groups=2, least=3)}
     client = KeyValueRequests()
     workloads = ("kv", "register")
+    takes = "all"
     settings = {**RaftSystem.settings, "publish": 0.1, "retry": 0.1}
     promises = ("linearizable", "raft", "shard-ownership", "placement")
     leaders = RaftSystem.leaders

@@ -14,6 +14,7 @@ class TwoPhaseCommit(System):
     roles = {"coordinator": Role(Coordinator, fixed=True), "participant": Role(Participant, 3, least=2)}
     client = Transactions(again_on=(ABORT,))
     workloads = ("bank", "list-append", "rw-register", "long-fork")
+    takes = "all"
     settings = {"vote_timeout": 0.3, "retry": 0.1}
     variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5)}
     promises = ("strict-serializable", "atomic-commitment", "./promises.py:BlocksOnlyWithoutCoordinator")

@@ -29,7 +29,7 @@ HEALTHY = (
 )
 CONVICTED = (
     *("two-phase-commit", "--on", "sim", "--bug", "decision-not-logged"),
-    *("--time-limit", 8, "--rate", 60, "--seed", 5),
+    *("--time-limit", 8, "--rate", 60, "--seed", 6),
 )
 """Convicted by the notes of two nodes alone: its clients saw nothing wrong."""
 

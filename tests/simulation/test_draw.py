@@ -70,7 +70,7 @@ def test_everything_takes_part_now_and_then(raft, drawn):
     seen = {each.effect for each in raft.vocabulary.effects}
     assert set(waiting) <= seen
     assert len(waiting) > len(seen) / 2
-    assert {len(case.crash_points) for case in drawn} >= {0, 1, 2, 3}
+    assert {len(case.crash_points) for case in drawn} >= {0, 1, 3, 8}
     lasting = [case for case in drawn if case.plan.duration > 1.3 * case.patience]
     assert 0 < len(lasting) < len(drawn) / 5
 

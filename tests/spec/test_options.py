@@ -17,6 +17,7 @@ from splitbrain.testing import deploy, deploying
 EVERY = {
     "on": "ssh",
     "workload": "kv",
+    "workload_options": {"keys": 2},
     "faults": ["kill", "pause"],
     "plan": "plan.json",
     "nodes": 3,
@@ -61,7 +62,8 @@ def test_keywords_survive_the_command_line():
 
 
 def test_the_words_of_a_run_keep_the_order_that_stored_baselines_have():
-    assert " ".join(run_words(run_options("kv", EVERY | {"fault_interval": None, "require": None}))) == (
+    later = dict.fromkeys(("fault_interval", "require", "workload_options"))
+    assert " ".join(run_words(run_options("kv", EVERY | later))) == (
         "run kv --on ssh --workload kv --faults kill,pause --plan plan.json --nodes 3 --time-limit 2.5 "
         "--rate 0.0 --concurrency 4 --operation-timeout 3.0 --seed 0 --bug a --promise b --promise c "
         "--setting d=1 --host db1"

@@ -18,6 +18,7 @@ USUAL_QUOTA_BYTES = 2 << 30
 class RunningEtcd(Etcd):
     """It has no workload of watches, leases or locks, whose keys would lie outside its prefix."""
 
+    takes = ("int64", "negative", "repeated", "missing-keys")
     workloads = ("register", "read-write")
     schemes = ("http", "https", "etcd")
 

@@ -52,6 +52,7 @@ class RunningMariaDB(MariaDB):
     the server still works on a statement that has timed out, such as a semi-synchronous commit.
     """
 
+    takes = ("int64", "negative", "missing-keys")
     workloads = (*REGISTERS, *MariaDB.workloads)
     schemes = ("mariadb", "mysql")
 

@@ -36,6 +36,7 @@ DUMPS = "A mongodump of this database may fail if it is under way when we drop o
 class RunningMongoDB(MongoDB):
     """Each client talks to its own endpoint alone, so the driver discovers no other member."""
 
+    takes = ("int64", "negative", "repeated", "missing-keys")
     schemes = ("mongodb",)
     recovery = 20.0  # by default the members wait 10 s before they begin an election
 

@@ -56,6 +56,7 @@ class RunningPostgreSQL(PostgreSQL):
     then lose what was read. So the commit is left to wait, and new connections only read until it has ended.
     """
 
+    takes = ("int64", "negative", "repeated", "missing-keys")
     workloads = (*REGISTERS, *PostgreSQL.workloads)
     schemes = ("postgresql", "postgres")
 

@@ -96,6 +96,7 @@ def _refusals() -> Iterator[None]:
 class RunningValkey(Valkey):
     """Its keys have no tag, so they begin with its prefix."""
 
+    takes = ("int64", "negative", "empty", "unicode", "punctuation", "repeated", "missing-keys")
     schemes = ("redis", "rediss", "valkey", "valkeys", "unix")
     tag = ""
 

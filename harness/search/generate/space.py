@@ -12,6 +12,8 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from msgspec.structs import replace as replace_fields
+
 from splitbrain.systems.external import OWN_SOCKETS
 from splitbrain.systems.program import TOLERATED
 
@@ -26,7 +28,7 @@ from ...runner.prepare import named_bugs, plan_of
 from ...simulation.programs import check_simulable_programs, has_python_programs
 from ...spec.members import read_members, read_settings, read_sizes
 from ...spec.resolve import Resolved, at_time_scale, resolve_parts
-from ...spec.workload_options import with_mix
+from ...spec.workload_options import MIX, TAKES, read_workload_options, with_mix
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -173,6 +175,8 @@ class Limits:
     promises: tuple[str, ...] = ()
     settings: tuple[str, ...] = ()
     """Each as NAME=VALUE."""
+    workload_options: tuple[str, ...] = ()
+    """The same."""
 
 
 @dataclass(frozen=True)
@@ -231,8 +235,12 @@ class Space:
         return at_time_scale(self.resolved[case.workload], case)
 
     def with_mix(self, case: RunSpec) -> RunSpec:
-        """Return a new case with the mix of its workload."""
-        return with_mix(case)
+        """Return a new case with the workload options that the user fixed, and with its mix."""
+        workload = self.workloads[case.workload]
+        given = read_workload_options(self.limits.workload_options, self.workloads.values())
+        own = {name: value for name, value in given.items() if name in (MIX, TAKES, *workload.options)}
+        case = replace_fields(case, workload_options={**case.workload_options, **own})
+        return with_mix(case, self.described, workload)
 
     def with_vocabulary(self, vocabulary: Vocabulary) -> Space:
         return replace(self, vocabulary=vocabulary)

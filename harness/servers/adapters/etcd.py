@@ -1,7 +1,7 @@
 """Adapter for etcd, through its JSON gateway. With `--setting serializable=true` reads can be stale."""
 
 import random
-from typing import Any
+from typing import Any, ClassVar
 
 import etcd3gw
 
@@ -14,6 +14,7 @@ class Etcd(Servers):
 
     port = 2379
     packages = {"etcd": "etcd-server"}
+    takes: ClassVar[str | tuple[str, ...]] = "all"
     settings = {"serializable": False, "snapshot_count": 100_000}
     variations = {"snapshot_count": (100,)}
     tolerates = (*Servers.tolerates, "power-cut", "slow", "lossy", "slow-disk", "full-disk", "disk-error")
@@ -35,14 +36,14 @@ class Etcd(Servers):
         return db
 
     def read(self, db: Any, key: str) -> int | None:
-        found = db.get(key, serializable=self.settings["serializable"])
+        found = db.get(key.encode(), serializable=self.settings["serializable"])
         return int(found[0]) if found else None
 
     def write(self, db: Any, key: str, value: int) -> None:
-        db.put(key, str(value))
+        db.put(key.encode(), str(value))
 
     def cas(self, db: Any, key: str, old: int, new: int) -> bool:
-        return bool(db.replace(key, str(old), str(new)))
+        return bool(db.replace(key.encode(), str(old), str(new)))
 
     def leads(self, db: Any) -> int | None:
         status = db.status()

@@ -27,6 +27,7 @@ class MariaDB(Servers):
     user = "mysql"
     packages = {"mariadbd": "mariadb-server", "mariadb-install-db": "mariadb-server"}
     workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates")
+    takes: ClassVar[str | tuple[str, ...]] = ("int64", "negative")
     settings = {
         "isolation": "repeatable-read",
         "expect": "snapshot-isolation",

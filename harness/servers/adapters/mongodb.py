@@ -1,7 +1,7 @@
 """Adapter for MongoDB: `splitbrain run mongodb [--workload set --setting w=1]`."""
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from pymongo import MongoClient
 from pymongo.errors import ServerSelectionTimeoutError
@@ -23,6 +23,7 @@ class MongoDB(Servers):
     port = 27017
     packages = {"mongod": "mongodb from conda-forge"}
     workloads = ("register", "set", "set-full")
+    takes: ClassVar[str | tuple[str, ...]] = "all"
     settings = {"w": "majority", "read_concern": "linearizable"}
     tolerates = ("partition", "kill", "pause")
     recovery = 10.0

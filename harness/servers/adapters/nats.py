@@ -20,6 +20,7 @@ class Nats(Servers):
     port = 4222
     packages = {"nats-server": "nats-server"}
     workloads = ("set", "queue", "watch")
+    takes = ("int64", "negative", "repeated")
     tolerates = ("partition", "kill", "pause", "power-cut")
     recovery = 10.0
     defaults = {"faults": ("blackout",), "rate": 100, "operation_timeout": 3}

@@ -28,6 +28,7 @@ class PostgreSQL(Servers):
     path = ("$PATH", "/usr/lib/postgresql/*/bin")
     packages = {"postgres": "postgresql", "initdb": "postgresql"}
     workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates", "set", "set-full")
+    takes: ClassVar[str | tuple[str, ...]] = ("int64", "negative", "repeated")
     settings = {"isolation": "serializable", "expect": "serializable", "synchronous_commit": "on"}
     promises = ("serializable",)
     tolerates = ("kill", "pause", "power-cut")

@@ -16,6 +16,7 @@ class RabbitMQ(Servers):
     port = 5672
     packages = {"rabbitmq-server": "rabbitmq-server from conda-forge, and put its folder on the PATH"}
     workloads = ("queue",)
+    takes = ("int64", "negative")
     tolerates = ("partition", "kill", "pause", "power-cut")
     recovery = 20.0
     startup = 120.0

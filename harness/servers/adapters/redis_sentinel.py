@@ -26,6 +26,7 @@ class RedisSentinel(Servers):
     port = {"redis": 6379, "sentinel": 26379}
     packages = {"redis-server": "redis-server"}
     workloads = ("set",)
+    takes = ("int64", "negative", "repeated")
     tolerates = ("partition", "kill", "pause")
     defaults = {"faults": ("partition",), "concurrency": 6}
 

@@ -60,6 +60,7 @@ class Valkey(Servers):
     nodes = 1
     packages = {"valkey-server": "valkey-server from conda-forge, and put it on the PATH"}
     workloads = ("register", "kv", "set", "set-full")
+    takes: ClassVar[str | tuple[str, ...]] = "all"
     tolerates: ClassVar[tuple[str, ...]] = ("kill", "power-cut", "disk-error", "full-disk", "slow-disk")
     recovery = 2.0
     defaults = {"rate": 100, "concurrency": 6, "workload_options": {"register": {"cas_absent": True}}}

@@ -16,6 +16,7 @@ class ZooKeeper(Servers):
 
     port = 2181
     packages = {"java": "default-jre-headless", JAR: "zookeeper"}
+    takes = ("int64", "negative", "repeated", "missing-keys")
     settings = {"sync": False}
     tolerates = ("partition", "kill", "pause", "slow")
     defaults = {"faults": ("partition", "slow"), "concurrency": 12}

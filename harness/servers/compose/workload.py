@@ -69,6 +69,7 @@ class TestCommands(Workload):
     promises = ("commands-succeed", "healthy-again")
     longest_silence = 3600.0  # each command ends by its own timeout
     options = {"commands": [], "nodes": [], "patience": 30.0}
+    cannot_show = "what the commands don't check themselves"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return the first command, and then either one singleton driver or the other drivers."""
@@ -110,6 +111,7 @@ class Load(Workload):
     promises = ("load-passes", "healthy-again")
     longest_silence = 3600.0  # each command ends by its own timeout
     options = {"node": "load", "check": False, "settle": 2.0, "nodes": [], "patience": 30.0}
+    cannot_show = "wrong answers during a fault; lost data, unless --check looks for it"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         # Few test suites can run beside a copy of themselves.
@@ -191,6 +193,7 @@ class Health(Workload):
     promises = ("healthy-again",)
     longest_silence = 3600.0  # the final checks have a time limit of their own
     options = {"nodes": [], "patience": 30.0}
+    cannot_show = "wrong answers or lost data"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         if not options["nodes"]:

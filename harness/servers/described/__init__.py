@@ -29,7 +29,7 @@ WORKLOADS = {
 ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
     *("image", "upgrade_to", "clients_use", "compose"),
-    *("workloads", "promises", "tolerates", "recovery", "startup", "variations"),
+    *("workloads", "takes", "promises", "tolerates", "recovery", "startup", "variations"),
 )
 """Fields of the file that are class attributes of `Servers` under the same name."""
 

@@ -1,0 +1,98 @@
+"""Turns a share of a generator's operations into unusual ones.
+
+Most bugs of a store need no fault, but an operation that its author did not think of. Usual operations have
+to stay the most, since races need many of them on a few keys, and since they keep a history quick to check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from random import Random
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from ..generators import Answer, Generator, Invocation, Liftable, lift
+from ..generators.base import Wrapper
+from ..support.random_streams import advance, draw, new_stream
+from .mix import long_tail
+from .values import unusual_value
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+Change: TypeAlias = Callable[[Invocation, Random, Sequence[Invocation]], Invocation]
+"""Returns an operation in place of another. It also gets the recent operations, the newest first."""
+
+SHARES = (0.08, 0.12, 0.2)
+"""The share of operations that are offered to a change. A seed has one of these."""
+RECENT = 24
+BURST_ONE_IN = 10
+"""So many of those operations begin a burst instead."""
+BURST_LENGTHS = (3, 24)
+
+
+class Rules(NamedTuple):
+    """What `with_unusual` was given. `share` is in 1/65536."""
+
+    changes: Sequence[Change]
+    burst: Callable[[Invocation, Random], Change] | None
+    share: int
+
+
+@dataclass(frozen=True, slots=True)
+class _Unusual(Wrapper):
+    rules: Rules
+    stream: int
+    recent: tuple[Invocation, ...] = ()
+    burst: tuple[Change, ...] = ()
+    """The changes of the next operations."""
+
+    def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
+        rules, stream, burst = self.rules, advance(self.stream), self.burst
+        bits = draw(stream)
+        if burst or bits & 0xFFFF < rules.share:
+            random = Random(bits)
+            if not burst and rules.burst is not None and not random.randrange(BURST_ONE_IN):
+                burst = (rules.burst(invocation, random),) * long_tail(random, *BURST_LENGTHS)
+            change = burst[0] if burst else random.choice(rules.changes)
+            invocation = change(invocation, random, self.recent)
+        return invocation, _Unusual(inner, rules, stream, (invocation, *self.recent[: RECENT - 1]), burst[1:])
+
+    def around(self, inner: Generator) -> Generator:
+        # `dataclasses.replace` would slow every simulated operation down.
+        return (
+            self if inner is self.inner else _Unusual(inner, self.rules, self.stream, self.recent, self.burst)
+        )
+
+
+def with_unusual(
+    generator: Liftable,
+    random: Random,
+    *changes: Change,
+    burst: Callable[[Invocation, Random], Change] | None = None,
+) -> Generator:
+    """Return the operations of `generator`, of which some have gone through one of the `changes`.
+
+    `burst` makes a change that is applied to several operations in a row, so that they meet each other.
+    """
+    rules = Rules(changes, burst, round(random.choice(SHARES) * 65536))
+    return _Unusual(lift(generator), rules, new_stream(random))
+
+
+def other_values(takes: Collection[str], *functions: str) -> Change:
+    """Return the change that gives these functions a value of a kind that the system takes."""
+
+    def change(op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
+        return op._replace(value=unusual_value(op.value, takes, random)) if op.f in functions else op
+
+    return change
+
+
+def sent_again(f: str) -> Change:
+    """Return the change that gives a function the value of its last call on the key, or of an earlier one."""
+
+    def change(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
+        values = [each.value for each in recent if op.f == each.f == f and each.key == op.key]
+        return op._replace(value=random.choice([values[0], random.choice(values)])) if values else op
+
+    return change
