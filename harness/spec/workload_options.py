@@ -6,6 +6,7 @@ Besides its own options, each workload has `mix` and `takes`. A spec keeps those
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -14,6 +15,7 @@ from ..errors import UsageError, meant
 from ..plugins.source_files import is_ours
 from ..workloads.mix import NEWEST, Mix
 from ..workloads.values import kinds_in
+from .resolve import resolve
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -99,3 +101,20 @@ def declared_by(system: type[System]) -> tuple[str, ...]:
         if not is_ours(owner) or (declared and all(map(is_ours, heirs))):
             return kinds_in(declared, f"`{TAKES}` of {system.name}")
     return ()
+
+
+def options_to_repeat(spec: RunSpec, *, has_users_code: bool = False) -> dict[str, Any]:
+    """Return the workload options that give a new run the operations of this one, without the usual ones.
+
+    A user's code is not loaded for this, so what it sets itself may be among them.
+    """
+    mix = spec.mix or Mix()
+    usual: dict[str, Any] = {MIX: NEWEST, TAKES: "none"}
+    if not has_users_code:
+        with suppress(UsageError):  # its client library may not be here
+            system = resolve(spec).system
+            own = system.defaults.get("workload_options", {})
+            takes = declared_by(system) if mix.is_wide else ()
+            usual |= {TAKES: ",".join(takes) or "none", **own, **own.get(spec.workload, {})}
+    options = {**spec.workload_options, MIX: mix.version, TAKES: ",".join(mix.takes) or "none"}
+    return {name: value for name, value in options.items() if value != usual.get(name)}

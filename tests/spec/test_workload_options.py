@@ -3,6 +3,8 @@
 import json
 
 import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
 
 import splitbrain
 from splitbrain.campaign.plan import read_plan
@@ -13,7 +15,7 @@ from splitbrain.runner.prepare import prepare
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.spec.options import RunOptions, run_words
-from splitbrain.spec.workload_options import declared_by
+from splitbrain.spec.workload_options import declared_by, options_to_repeat
 from splitbrain.systems import Node, Role, System
 from splitbrain.systems.kv import KvSystem
 from splitbrain.workloads.kv import KvWorkload
@@ -130,3 +132,9 @@ def test_a_workload_shows_its_options_and_what_it_cannot_find(capsys):
     shown = capsys.readouterr().out
     assert "longest=120" in shown
     assert "It can't show phantoms" in shown
+
+
+def test_the_command_that_repeats_a_run_names_only_the_options_that_are_not_usual():
+    assert options_to_repeat(spec_of()) == {}
+    assert options_to_repeat(spec_of("keys=2", "takes=none")) == {"keys": 2, "takes": "none"}
+    assert options_to_repeat(replace(spec_of(), mix=UNSET)) == {"mix": 1}

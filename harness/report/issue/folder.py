@@ -35,6 +35,7 @@ from ...spec.find_code import with_copies
 from ...spec.members import as_typed
 from ...spec.options import run_words
 from ...spec.record import RUN, RunRecord, stored_record, system_name
+from ...spec.workload_options import options_to_repeat
 from ...store.directory import RunDirectory
 from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
@@ -197,12 +198,16 @@ def _command(record: RunRecord, target: Path) -> str:
         files = system.split(",")
         system = ",".join(os.path.relpath(file, Path(files[0]).parent) for file in files)
     settings = spec.settings if spec.endpoints else spec.chosen_settings
+    # The options of a load are made from the project or the endpoints.
+    is_load = COMPOSE in spec.settings or spec.workload == "load"
+    load = {} if is_load else options_to_repeat(spec, has_users_code=bool(record.code))
     options = RunOptions(
         system=system,
         on="netns" if spec.hosts else spec.on,
         nodes=as_typed(sizes).replace(" ", "") if len(sizes) > 1 else str(len(roles)),
         settings=tuple(as_typed({name: value}) for name, value in settings.items()),
         workload=spec.workload,
+        workload_options=tuple(as_typed({name: value}) for name, value in load.items()),
         plan="plan.json",
         bugs=spec.bugs,
         promises=spec.promises,

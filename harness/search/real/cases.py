@@ -100,8 +100,10 @@ class Case:
             space.fixed, seed=self.seed, workload=self.workload, nodes=self.nodes, settings=settings
         )
         if (load := self.load) is not None:
+            drawn = (as_typed({name: each}) for name, each in load.workload_options.items())
             return replace(
                 options,
+                workload_options=(*drawn, *options.workload_options),
                 rate=load.rate if options.rate is None else options.rate,
                 concurrency=options.concurrency or load.concurrency,
                 operation_timeout=options.operation_timeout or load.operation_timeout,
