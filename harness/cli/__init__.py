@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import UsageError, meant
+from ..errors import meant
 from ..plugins.allowed_code import OPTION, allow
+from ..support.platforms import needs_linux
 from .help import TASKS, TOPICS, VERBS, write_section
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ VERBS_WITH_ALLOW = (
 )
 """Verbs that read files which can name code."""
 
-PORTABLE_VERBS = ("check", "verify", "explain", "report", "convert")
+PORTABLE_VERBS = ("check", "verify", "explain", "report", "convert", "runs", "findings", "serve")
 """They only read and write files. The others need the processes, signals or locks of Unix."""
 
 
@@ -57,9 +58,7 @@ class VerbGroup(click.Group):
         if cmd_name not in VERBS:
             return None
         if not hasattr(os, "fork") and cmd_name not in PORTABLE_VERBS:
-            raise UsageError(
-                f"`splitbrain {cmd_name}` needs Linux; run it in a virtual machine or a container."
-            )
+            raise needs_linux(f"`splitbrain {cmd_name}`")
         loaded = getattr(import_module(f"splitbrain.cli.{_module(cmd_name)}"), cmd_name)
         assert isinstance(loaded, click.Command)
         inner = getattr(loaded, "commands", {})

@@ -126,8 +126,10 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
         emit("\n".join(map(json.dumps, found)))
     elif form == "github":
         emit(report.render_annotations(found), commands=True)
+    elif form == "junit":  # it says that it is UTF-8, which standard output may not be
+        emit(report.render_junit(found).encode("ascii", "xmlcharrefreplace").decode())
     else:
-        emit(report.render_junit(found) if form == "junit" else report.render_runs(found, counts, str(store)))
+        emit(report.render_runs(found, counts, str(store)))
 
 
 def _with_stories(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, Any]]:

@@ -191,5 +191,6 @@ def _size(path: Path) -> int:
     for folder, _, names in os.walk(path):
         for name in names:
             with suppress(OSError):
-                total += os.lstat(os.path.join(folder, name)).st_blocks * 512  # noqa: PTH118  a Path costs more than the look
+                status = os.lstat(os.path.join(folder, name))  # noqa: PTH118  a Path costs more than the look
+                total += status.st_blocks * 512 if hasattr(status, "st_blocks") else status.st_size  # Windows
     return total

@@ -1,11 +1,13 @@
-"""The commands that only read files need nothing of Unix. This imitates Windows, and is no run on it."""
+"""The commands that only read files need nothing of Unix. This imitates Windows and macOS."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
 
 HISTORY = Path(__file__).parents[2] / "histories/recorded/register-stale-read.jsonl"
@@ -13,9 +15,12 @@ HISTORY = Path(__file__).parents[2] / "histories/recorded/register-stale-read.js
 
 @pytest.fixture
 def without_unix(tmp_path):
-    def run(code, *words):
-        command = [sys.executable, Path(__file__).with_name("like_windows.py"), *words]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    def run(code, *words, like="windows"):
+        command = [sys.executable, Path(__file__).with_name(f"like_{like}.py"), *words]
+        environment = {**os.environ, "PYTHONIOENCODING": "cp1252"}  # as a pipe has on Windows
+        done = subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, encoding="cp1252", check=False
+        )
         assert done.returncode == code, done.stderr
         assert "Traceback" not in done.stderr
         return done.stderr
@@ -51,4 +56,28 @@ def test_a_stored_run_is_checked_and_reported(without_unix, tmp_path):
 
 def test_another_command_says_what_it_needs(without_unix):
     (sentence,) = without_unix(64, "run", "raft").splitlines()
+    assert "needs Linux" in sentence
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("like", ["windows", "macos"])
+def test_a_store_with_a_failure_is_read(without_unix, tmp_path, like):
+    words = ["explore", "kv", "--bug=ack-before-sync", "--seeds=5", "--jobs=1", f"--store={tmp_path}/store"]
+    assert main(words) == 1
+    without_unix(0, "runs", "--format=junit", like=like)
+    without_unix(0, "findings", "show", findings_of_store(tmp_path / "store")[0].id, like=like)
+    without_unix(0, "serve", "--export=pages", like=like)
+    without_unix(1, "explain", "store/kv/latest/replay.json", like=like)
+
+
+@pytest.mark.parametrize(
+    ("like", "words"),
+    [
+        ("windows", ["findings", "replay"]),
+        ("macos", ["run", "raft", "--on=netns"]),
+        ("macos", ["run", Path(__file__).parents[2] / "docs/examples/etcd.toml", "--on=local"]),
+    ],
+)
+def test_what_needs_linux_says_so_in_one_sentence(without_unix, like, words):
+    (sentence,) = without_unix(64, *words, like=like).splitlines()
     assert "needs Linux" in sentence

@@ -14,7 +14,6 @@ where it reaches all hosts and nothing else. Sockets and processes stay where th
 from __future__ import annotations
 
 import os
-import platform
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -24,6 +23,7 @@ from typing import TYPE_CHECKING, Self
 
 from ...agent.namespaces import NETWORK, enter, leave
 from ...errors import UsageError
+from ...support.platforms import is_linux, needs_linux
 from ...support.subordinate_ids import with_subordinate_ids
 from ..capabilities import NAMESPACES, NETNS, has
 
@@ -143,8 +143,8 @@ def as_root(on: str = NETNS, *, all_users: bool = False) -> list[str]:
     """
     if not has(on, NAMESPACES):
         return []
-    if platform.system() != "Linux":
-        raise UsageError("--on netns needs Linux; use --on local.")
+    if not is_linux():
+        raise needs_linux("--on netns")
     if os.geteuid() == 0:
         return []
     if all_users and with_subordinate_ids():
