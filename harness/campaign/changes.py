@@ -18,14 +18,17 @@ from typing import TYPE_CHECKING
 from ..errors import writing
 from ..plugins import registry
 from ..plugins.allowed_code import code_files
+from ..plugins.revisions import commits_since, revision_of
 from ..plugins.source_files import is_ours, roots_of, source_of
 from ..report.code_changes import changes_file
-from ..support.typed_json import replace_file
+from ..support.typed_json import load_json, replace_file
+from .record import SUMMARY, Commits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 SOURCES = "sources"
+MAX_COMMITS = 30
 
 
 def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> None:
@@ -46,6 +49,26 @@ def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> N
             replace_file(changes_file(folder, now.name), difference)
     with writing(before):
         shutil.rmtree(before / SOURCES, ignore_errors=True)
+
+
+def commits_since_campaign(before: Path | None, systems: Iterable[str]) -> dict[str, Commits]:
+    """Return what was committed since an earlier campaign, by the name of each system that has changed."""
+    if before is None or not (before / SUMMARY).is_file():
+        return {}
+    then = {
+        each["system"]: each["revision"]
+        for each in load_json(before / SUMMARY, "The summary").get("systems", ())
+    }
+    found = {}
+    for system in (registry.find("systems", name).value for name in systems):
+        since, now = (
+            each.removesuffix("-dirty") for each in (then.get(system.name, ""), revision_of(system))
+        )
+        if since and now and since != now:
+            listed = commits_since(since, system)
+            count = None if listed is None else len(listed)
+            found[system.name] = Commits(since=since, count=count, newest=tuple(listed or ())[:MAX_COMMITS])
+    return found
 
 
 def _sources(system: type) -> Iterator[tuple[Path, Path]]:

@@ -19,7 +19,7 @@ from ..plugins.revisions import revision_of
 from ..store.directory import RunDirectory
 from ..store.index import Index, Query
 from ..support.typed_json import load_text
-from .changes import keep_changes
+from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, Cluster, ClusterLostError
 from .journal import CAMPAIGNS, Journal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
@@ -101,6 +101,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
         revisions=revisions,
         started=started,
         before=last.name if last else None,
+        commits=commits_since_campaign(last, systems),
     )
     while (folder := store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}").exists():
         now += dt.timedelta(seconds=1)

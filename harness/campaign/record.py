@@ -19,6 +19,14 @@ RECORD = "campaign.json"
 SUMMARY = "summary.json"
 
 
+class Commits(Struct, frozen=True, kw_only=True):
+    """The commits `since` a revision. A shallow clone can't list them, and then `count` is None."""
+
+    since: str
+    count: int | None = None
+    newest: tuple[str, ...] = ()
+
+
 class Record(Struct, frozen=True, kw_only=True):
     """The choices that were fixed when a campaign began."""
 
@@ -38,6 +46,8 @@ class Record(Struct, frozen=True, kw_only=True):
     """When its reports had been written."""
     before: str | None = None
     """The name of the plan's campaign before this one."""
+    commits: Mapping[str, Commits] = {}
+    """What was committed since that one, by the name of each system."""
 
 
 def read_record(folder: Path) -> Record:

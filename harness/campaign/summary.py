@@ -247,6 +247,7 @@ def _systems(campaign: Campaign) -> list[dict[str, Any]]:
             "system": name,
             "revision": revision,
             "changed": changed_files(read_changes(changes_file(campaign.folder, name))),
+            "commits": to_json(campaign.record.commits.get(name)),
         }
         for name, revision in sorted(revisions.items())
     ]

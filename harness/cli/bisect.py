@@ -1,36 +1,50 @@
-"""`splitbrain bisect FINDING|REPLAY --good REV`: finds the commit that introduced a failure."""
+"""`splitbrain bisect FINDING|RUN|REPLAY`: finds the commit that introduced a failure."""
 
 from __future__ import annotations
 
 import json
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from msgspec.structs import replace
 
-from ..diagnosis.bisect.search import Bisection
-from ..diagnosis.bisect.tree import commits_between, other_revisions
+from ..backends.capabilities import is_simulated
+from ..diagnosis.bisect import real_search
+from ..diagnosis.bisect.real_runs import real_revisions
+from ..diagnosis.bisect.search import DEFAULT_TIME, Answer, Bisection
+from ..diagnosis.bisect.tree import commits_between, other_revisions, release_before
 from ..diagnosis.bisect.trials import RevisionRuns
 from ..errors import UNKNOWN, VALID, UsageError
-from ..findings.catalog import look_up
+from ..findings.catalog import Finding, look_up
+from ..findings.fingerprint import fingerprint
 from ..replay.file import read_replay, write_replay
 from ..report.bisect import bisection_to_json, render_bisection
 from ..runner.run import interrupts
-from .options import PATH, emit, json_option, store_option, time_option
+from ..search.reproduce_run import violated
+from ..spec.record import RUN, stored_record
+from ..store.directory import RunDirectory, is_run
+from .options import PATH, build_option, emit, json_option, store_option, time_option
 from .shrink import Progress, case_to_shrink
 from .which_code import say_which_code
 
 if TYPE_CHECKING:
-    from ..spec.run_spec import RunSpec
+    from collections.abc import Mapping
+
+    from ..diagnosis.bisect.suspects import Suspects
 
 
 @click.command()
-@click.argument("failure", metavar="FINDING|REPLAY")
-@click.option("--good", required=True, metavar="REV", help="A revision that doesn't have the failure.")
+@click.argument("failure", metavar="FINDING|RUN|REPLAY")
+@click.option(
+    "--good",
+    metavar="REV",
+    help="A revision that doesn't have the failure [default: the last tag, or else the first commit].",
+)
 @click.option("--bad", default="HEAD", metavar="REV", help="A later revision that has it.")
-@time_option("Time limit in seconds.", default=600.0)
+@build_option
+@time_option("Time limit in seconds [default: 600, on real processes 1800].")
 @click.option(
     "--output",
     type=PATH,
@@ -39,34 +53,79 @@ if TYPE_CHECKING:
 )
 @store_option
 @json_option
-def bisect(
-    failure: str, store: Path, *, good: str, bad: str, seconds: float, output: Path | None, json_output: bool
-) -> int:
+def bisect(failure: str, store: Path, *, json_output: bool, **options: Any) -> int:
     """Find the commit that introduced a failure in your system, even an intermittent one.
 
-    The replay, and variations of it, are simulated on revisions between --good and --bad, in a separate
-    working tree. The search ends when one commit has a probability of 99 %, and prints two commands that
-    confirm it. Exit code 2 means that the time ran out first.
+    Revisions between --good and --bad are tried in a separate working tree. A simulated failure is replayed
+    and varied. For one on real processes each revision is built, and its fault plan is run as often as the
+    failure's rate requires. The search ends when one commit has a probability of 99 %, and prints two
+    commands that confirm it. Exit code 2 means that the time ran out first.
     """
-    path, case, wanted = _failure(failure, store)
-    say_which_code(path)
-    with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
-        top, trials, suspects = tree.top, RevisionRuns(tree, moved), commits_between(tree.top, good, bad)
-        answer = Bisection(trials, suspects, {*wanted}, seconds, interrupted, shown.revisions).find()
-        if answer.commit is not None and answer.replay is not None:
-            name = f"{path.stem}-{answer.commit[:12]}.json"
-            path = output or (path / name if path.is_dir() else path.with_name(name))
-            write_replay(path, replace(answer.replay, case=tree.original(answer.replay.case)))
-    document = bisection_to_json(answer, top, path)
-    emit(json.dumps(document) if json_output else render_bisection(answer, top, path))
+    path, finding = _failure(failure, store)
+    is_real = is_run(path) and not is_simulated(stored_record(RunDirectory(path)).spec.on)
+    unfit = "output" if is_real else "build"
+    if options[unfit]:
+        raise UsageError(
+            f"--{unfit} is not for a {'real' if is_real else 'simulated'} failure; leave it out."
+        )
+    answer, top, path = (_on_processes if is_real else _in_simulation)(path, finding, options)
+    more = ["--build", options["build"]] if options["build"] else []
+    document = bisection_to_json(answer, top, path, more)
+    emit(json.dumps(document) if json_output else render_bisection(answer, top, path, more))
     return VALID if answer.commit is not None else UNKNOWN
 
 
-def _failure(name: str, store: Path) -> tuple[Path, RunSpec, tuple[str, ...]]:
-    """Return the replay of a failure, its case, and the findings or kinds of violations that it shows."""
+def _in_simulation(
+    path: Path, finding: Finding | None, options: Mapping[str, Any]
+) -> tuple[Answer, Path, Path]:
+    """Return the answer, the repository, and the replay that tells the two revisions apart."""
+    case, seconds = case_to_shrink(path), options["seconds"] or DEFAULT_TIME
+    kinds = () if path.is_dir() else read_replay(path).expect.kinds
+    wanted = {finding.id, *finding.also} if finding else {*kinds}
+    say_which_code(path)
+    with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
+        trials, suspects = RevisionRuns(tree, moved), _suspects(tree.top, options)
+        answer = Bisection(trials, suspects, wanted, seconds, interrupted, shown.revisions).find()
+        if answer.commit is not None and answer.replay is not None:
+            name = f"{path.stem}-{answer.commit[:12]}.json"
+            path = options["output"] or (path / name if path.is_dir() else path.with_name(name))
+            write_replay(path, replace(answer.replay, case=tree.original(answer.replay.case)))
+    return answer, tree.top, path
+
+
+def _on_processes(
+    path: Path, finding: Finding | None, options: Mapping[str, Any]
+) -> tuple[Answer, Path, Path]:
+    """Return the answer, the repository, and the run whose plan was repeated."""
+    directory, seconds = RunDirectory(path), options["seconds"] or real_search.DEFAULT_TIME
+    kind = violated(directory, finding.kind if finding else None)
+    shown_by_run = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
+    wanted = finding or fingerprint("", shown_by_run)
+    with (
+        real_revisions(directory, options["build"]) as revisions,
+        interrupts() as interrupted,
+        Progress() as shown,
+    ):
+        top = revisions.tree.top
+        search = real_search.RealBisection(
+            revisions, _suspects(top, options), wanted, seconds, interrupted, shown.revisions
+        )
+        return search.find(), top, directory.path
+
+
+def _suspects(top: Path, options: Mapping[str, Any]) -> Suspects:
+    good = options["good"]
+    if good is None:
+        good = release_before(top, options["bad"])
+        click.echo(f"Taking {good} as the good revision; --good names another.", err=True)
+    return commits_between(top, good, options["bad"])
+
+
+def _failure(name: str, store: Path) -> tuple[Path, Finding | None]:
+    """Return the replay file or run of a failure, and its finding if it was named by that."""
     path = Path(name)
     if path.exists():
-        return path, case_to_shrink(path), () if path.is_dir() else read_replay(path).expect.kinds
+        return (path.parent if path.name == RUN else path), None
     if name.endswith(".json") or "/" in name:
         raise UsageError(f"{name} does not exist.")
     if not store.is_dir():
@@ -74,4 +133,5 @@ def _failure(name: str, store: Path) -> tuple[Path, RunSpec, tuple[str, ...]]:
             f"{name} is not a file, and there is no store {store} to look it up in as a finding."
         )
     finding = look_up(store, name, datetime.now(UTC))
-    return finding.replay, case_to_shrink(finding.replay), (finding.id, *finding.also)
+    smallest = None if finding.is_simulated else finding.replay / f"shrunk-{finding.kind}"
+    return (smallest if smallest and is_run(smallest) else finding.replay), finding

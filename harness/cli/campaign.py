@@ -15,10 +15,12 @@ from ..campaign.execute import conduct, open_campaign
 from ..campaign.outages import HOST_WAIT_SECONDS
 from ..campaign.results import finish
 from ..errors import VALID
+from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
 from .findings import shrink_finding
 from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
+from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -90,6 +92,8 @@ def campaign(
         outline = outline_of(opened)
         emit(json.dumps(outline) if json_output else render_dry_run(outline))
         return VALID
+    for name in opened.record.revisions:
+        say_if_no_revision(registry.find("systems", name).value)
     if opened.remark:
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)

@@ -48,6 +48,7 @@ from .options import (
 )
 from .run import find_hosts
 from .run_flags import build_options, hosts_option, run_flag
+from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -135,6 +136,7 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
         options["on"] = options["on"] or SSH
         if is_simulated(options["on"]):
             raise UsageError("--on sim takes no hosts.")
+    say_if_no_revision(registry.find("systems", options["system"]).value)
     if options["sweep"]:
         return explore_sweep(store, options, json_output=json_output)
     for name in filter(options.get, SWEEP_ONLY):

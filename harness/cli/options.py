@@ -124,6 +124,13 @@ def time_option(text: str, default: float | None = None) -> Callable[[F], F]:
     return click.option("--time", "seconds", type=SECONDS, default=default, metavar="S", help=text)
 
 
+build_option = click.option(
+    "--build",
+    metavar="COMMAND",
+    help="A shell command that builds another revision, at the top of its checkout [default: the adapter's].",
+)
+
+
 def names_option(flag: str, parameter: str, text: str) -> Callable[[F], F]:
     """Return an option that takes a name each time that it is given."""
     return click.option(flag, parameter, multiple=True, metavar="NAME", help=text)

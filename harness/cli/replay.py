@@ -12,6 +12,8 @@ import click
 from msgspec import structs
 
 from ..backends.capabilities import is_simulated
+from ..backends.netns.network import become_root
+from ..diagnosis.bisect.real_runs import real_revisions
 from ..diagnosis.bisect.tree import commit_of, other_revisions
 from ..errors import UNKNOWN, UsageError
 from ..plugins import registry
@@ -26,7 +28,7 @@ from ..report.verdict import render_verdict
 from ..runner.prepare import prepare_again
 from ..search.reproduce_run import real_case, search, violated
 from ..shrink.shrinker import processors, shrink
-from ..spec.record import read_record
+from ..spec.record import read_record, stored_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
 from ..store.recognise import SQL_SCRIPT, is_sql_witness
@@ -34,6 +36,7 @@ from ..support.server_settings import TRUE_TIME
 from .help import OptionsByTopic
 from .options import (
     PATH,
+    build_option,
     emit,
     is_verbose,
     json_option,
@@ -43,7 +46,7 @@ from .options import (
     verbose_option,
 )
 from .run import show_run
-from .shrink import Progress, hand_over
+from .shrink import Progress, hand_over, how_to_shrink
 from .which_code import say_which_code
 
 if TYPE_CHECKING:
@@ -70,6 +73,7 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 @names_option("--without-bug", "fixed", "Leave this seeded bug out.")
 @click.option("--system", metavar="NAME", help="Fail if FILE is not a replay of this system.")
 @click.option("--revision", metavar="REV", help="Run the code that your system had in this revision.")
+@build_option
 @click.option("--narrative", is_flag=True, help="Print the run's story, step by step.")
 @click.option("--svg", type=PATH, help="Write a message diagram to this file.")
 @store_option
@@ -98,6 +102,11 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
         others = (*in_simulation, "output", *REPLAY_FILE_OPTIONS)
         _no_options(options, others, "is not for a witness of `splitbrain sql`")
         return replay_witness(directory, store, json_output=json_output)
+    if options["revision"] and is_run(directory.path) and not is_simulated(stored_record(directory).spec.on):
+        unfit = (*in_simulation, "output", *(each for each in REPLAY_FILE_OPTIONS if each != "revision"))
+        _no_options(options, unfit, "can't be combined with --revision for a real run")
+        return _run_revision(directory, options, store, json_output=json_output)
+    _no_options(options, ("build",), "is for --revision with a real run")
     say_which_code(directory.path if is_run(directory.path) else run)
     if is_run(directory.path):
         if options["search"]:
@@ -210,7 +219,7 @@ def _run_again(
     if on is not None and on != record.spec.on:
         raise UsageError(
             f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
-            f"`splitbrain replay {shlex.quote(str(directory.path))} --on sim --search` looks for one like it."
+            f"{'leave out --on.' if is_simulated(spec.on) else how_to_shrink(directory)}"
         )
     prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
     verdict, again = show_run(prepared, store, json_output=json_output)
@@ -224,6 +233,18 @@ def _run_again(
             err=True,
         )
     return verdict.exit_code
+
+
+def _run_revision(directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool) -> int:
+    become_root(
+        stored_record(directory).spec.on
+    )  # it may start this process anew, which would leave the tree
+    with real_revisions(directory, options["build"]) as revisions:
+        revisions.check_out(commit_of(revisions.tree.top, options["revision"]))
+        allow(revisions.tree.path)
+        record = revisions.record
+        prepared = replace(prepare_again(record.spec, record.require), repeats=str(directory.path))
+        return show_run(prepared, store, json_output=json_output)[0].exit_code
 
 
 def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bool) -> int:

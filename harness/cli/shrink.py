@@ -11,6 +11,7 @@ import click
 
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..errors import INVALID, UsageError
+from ..plugins.allowed_code import allowing
 from ..replay.file import read_replay
 from ..report.simulated_failure import write_failure
 from ..report.text import plural
@@ -88,8 +89,21 @@ def case_to_shrink(run: Path) -> RunSpec:
         return spec
     raise UsageError(
         f"{directory.path} ran on real processes, whose schedule can't be repeated; "
-        f"`splitbrain replay {shlex.quote(str(directory.path))} --on sim --search` looks for its violation "
-        "in simulation and shrinks what it finds."
+        f"{how_to_shrink(directory)}"
+    )
+
+
+def how_to_shrink(directory: RunDirectory) -> str:
+    """Advise the command that makes a real run of this system smaller. Servers can't be simulated."""
+    spec, path = read_record(directory).spec, shlex.quote(str(directory.path))
+    if spec.plan.trials:
+        return f"`splitbrain replay {path}` repeats its trials."
+    if can(resolve(spec).system, FOREIGN):
+        allowed = "".join(f" {shlex.quote(word)}" for word in allowing(spec.endpoints.values()))
+        return f"`splitbrain shrink {path}{allowed}` finds the faults that its violation needs."
+    return (
+        f"`splitbrain replay {path} --on sim --search` looks for its violation in simulation and shrinks "
+        "what it finds."
     )
 
 

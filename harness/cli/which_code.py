@@ -33,3 +33,11 @@ def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
             sentence = read_with_code(path)[1].sentence
     if sentence:
         click.echo(sentence, err=True)
+
+
+def say_if_no_revision(system: type) -> None:
+    """Say why the commit of a system in a Git checkout is not recorded, if it isn't."""
+    from ..plugins.revisions import why_no_revision  # noqa: PLC0415  a history needs no Git
+
+    if why := why_no_revision(system):
+        click.echo(why, err=True)

@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec
 
 from ..errors import UsageError
+from ..support.checkouts import checkout_of
 from ..support.state import state_folder
 
 if TYPE_CHECKING:
@@ -75,6 +76,7 @@ class Guard:
         self._named: set[Path] = set()
         self._modules: set[str] = set()
         self._foreign: set[Path] = set()
+        self._allowed_copies: set[str] = set()
         for place in references:
             if place.lower().endswith((".py", ".toml")) or "/" in place:
                 self._named.add(Path(place).expanduser().resolve())
@@ -89,7 +91,9 @@ class Guard:
         # A reader takes a working copy before a run's copy. Where they are alike, allowing one allows both.
         copies = path.resolve() if path.name == CODE else path.resolve() / CODE
         if run_with_copy(copies) == copies.parent:
-            self._remember({digest(each): each for each in copies.rglob("*") if each.is_file()})
+            digests = {digest(each): each for each in copies.rglob("*") if each.is_file()}
+            self._allowed_copies |= digests.keys()
+            self._remember(digests)
 
     def admit(
         self, file: Path, root: Path, *, named_by: Path | None = None, module: str | None = None
@@ -137,12 +141,29 @@ class Guard:
         """Remember the files that an adapter's servers use, or raise `UsageError` if one is not allowed."""
         new = {key: each for each in files if (key := digest(each)) not in self._remembered}
         for file in new.values():
-            if not self._is_named(adapter.resolve()) and not self._is_named(file.resolve()):
+            if not self._is_trusted(adapter.resolve()) and not self._is_named(file.resolve()):
                 raise UsageError(
                     f"{file}, which {adapter.name} uses, has changed or was never allowed on this machine; "
                     f"read it, and if you trust it add {_option_for(adapter)}."
                 )
         self._remember(new)
+
+    def admit_build_command(self, adapter: Path, command: str) -> None:
+        """Allow what an adapter's command builds, or raise `UsageError`. It runs files that we don't know."""
+        key = _sha256(repr(("build", str(adapter), command)).encode())
+        if key not in self._remembered and not self._is_trusted(adapter):
+            raise UsageError(
+                f"{adapter} builds its programs with `{command}`, which was never allowed in that folder; if "
+                f"you trust the folder add {_option_for(adapter)}."
+            )
+        self._named.add(adapter)
+        self._remember({key: adapter})
+
+    def _is_trusted(self, adapter: Path) -> bool:
+        """A checkout has programs of its own. Who allows a run's copy in it means that checkout's too."""
+        top = checkout_of(adapter)
+        is_here = top is not None and Path.cwd().is_relative_to(top)
+        return self._is_named(adapter) or (is_here and digest(adapter) in self._allowed_copies)
 
     def admit_build(self, build: str, *, named_by: Path | None, needs_fetching: bool) -> None:
         """Raise `UsageError` unless a server's image or path is allowed.
@@ -278,6 +299,7 @@ def _if_guarded(method: Callable[Concatenate[Guard, P], None]) -> Callable[P, No
 admit = _if_guarded(Guard.admit)
 admit_program = _if_guarded(Guard.admit_program)
 admit_beside = _if_guarded(Guard.admit_beside)
+admit_build_command = _if_guarded(Guard.admit_build_command)
 admit_build = _if_guarded(Guard.admit_build)
 remember_build = _if_guarded(Guard.remember_build)
 

@@ -2,20 +2,64 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
 from ..errors import UsageError
+from ..support.checkouts import checkout_of
 from .source_files import is_ours, source_of
+
+_TRUSTED: set[Path] = set()
+"""The checkouts that Git may read although they belong to another user, as in a CI job's container."""
 
 
 def revision_of(value: type) -> str:
     """Return the commit of a class's file, with `-dirty` if its tree was changed since; "" outside of Git."""
+    return _revision(_file_of(value))[0]
+
+
+def why_no_revision(value: type) -> str:
+    """Return a sentence if a class's file lies in a checkout whose commit Git could not tell, or else ""."""
+    return (
+        ""
+        if is_ours(value) and not isinstance(getattr(value, "path", None), Path)
+        else _revision(_file_of(value))[1]
+    )
+
+
+def _file_of(value: type) -> Path:
     # The class of an executable is ours, and says nothing about the program that it runs.
     program = getattr(value, "path", None) if is_ours(value) else None
-    file = (program if isinstance(program, Path) else Path(source_of(value))).resolve()
-    return _revision(file) if file.is_file() else ""
+    return (program if isinstance(program, Path) else Path(source_of(value))).resolve()
+
+
+def trust_checkout_of(file: Path) -> None:
+    """Let Git read the checkout of a file whose code we run, if both have one owner.
+
+    Git refuses the checkout of another user, since its configuration can run commands. But so can that file.
+    """
+    with suppress(OSError):
+        if (top := checkout_of(file)) and (top / ".git").stat().st_uid == file.stat().st_uid:
+            _TRUSTED.add(top)
+
+
+def is_tracked(file: Path) -> bool:
+    """Return whether a file or folder is under version control. It need not exist."""
+    top = checkout_of(file)
+    return top is not None and bool(_git(top, "--literal-pathspecs", "ls-files", "--", str(file)))
+
+
+def commits_since(before: str, value: type) -> list[str] | None:
+    """Return the commits of a class's checkout since a revision, the newest first. None: Git can't tell."""
+    if not re.fullmatch(r"[0-9a-f]+", commit := before.removesuffix("-dirty")):
+        return None
+    listed = _git(
+        _file_of(value).parent, "log", "--abbrev=12", "--format=%h %s (%an)", f"{commit}..HEAD", "--"
+    )
+    return None if listed is None else listed.splitlines()
 
 
 def commit_of(name: str, folder: Path) -> str | None:
@@ -36,11 +80,20 @@ def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
 
 
 @cache
-def _revision(file: Path) -> str:
-    # A file that is merely installed below a repository is not tracked by it.
-    if _git(file.parent, "ls-files", "--error-unmatch", file.name) is None:
-        return ""
-    return _git(file.parent, "describe", "--always", "--dirty", "--abbrev=12", "--exclude=*") or ""
+def _revision(file: Path) -> tuple[str, str]:
+    """Return the revision of a file, or else why Git failed to tell it."""
+    if not file.is_file() or checkout_of(file) is None:
+        return "", ""
+    trust_checkout_of(file)
+    try:
+        # A file that is merely installed below a repository is not tracked by it.
+        if not git(file.parent, "--literal-pathspecs", "ls-files", "--", file.name):
+            return "", ""
+        commit = git(file.parent, "rev-parse", "--short=12", "HEAD")
+        changes = git(file.parent, "--no-optional-locks", "status", "--porcelain", "--untracked-files=no")
+    except UsageError as error:
+        return "", f"The commit of {file.name} can't be recorded: {error}"
+    return commit + "-dirty" * bool(changes), ""
 
 
 def git(folder: Path, *words: str, seconds: float = 600.0) -> str:
@@ -49,18 +102,21 @@ def git(folder: Path, *words: str, seconds: float = 600.0) -> str:
     Raises:
         UsageError: Git fails, with its message, or is not installed.
     """
+    trusted = [word for top in sorted(_TRUSTED) for word in ("-c", f"safe.directory={top}")]
     try:
         done = subprocess.run(  # noqa: S603  words of our own
-            ["git", "-C", str(folder), *words],  # noqa: S607  wherever it is installed
+            ["git", *trusted, "-C", str(folder), *words],  # noqa: S607  wherever it is installed
             capture_output=True,
-            text=True,
+            encoding="utf-8",
+            errors="replace",
             check=False,
             timeout=seconds,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         raise UsageError(f"git can't be run: {error}.") from error
     if done.returncode:
-        reason = (done.stderr.strip().splitlines() or ["it gave no reason"])[-1]
+        lines = done.stderr.strip().splitlines() or ["it gave no reason"]
+        reason = next((line for line in lines if line.startswith("fatal: ")), lines[-1])
         raise UsageError(f"git failed: {reason.removeprefix('fatal: ').removesuffix('.')}.")
     return done.stdout.strip()
 

@@ -9,6 +9,7 @@ from ..plugins.revisions import git
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from ..diagnosis.bisect.search import Answer
@@ -18,8 +19,10 @@ MAX_SUSPECTS = 5
 HASH_CHARS = 12
 
 
-def render_bisection(answer: Answer, top: Path, replay: Path, *, width: int = DEFAULT_WIDTH) -> str:
-    """Return the answer of a search; `replay` is the file that shows the difference."""
+def render_bisection(
+    answer: Answer, top: Path, replay: Path, options: Sequence[str] = (), *, width: int = DEFAULT_WIDTH
+) -> str:
+    """Return the answer of a search; `replay` is the file that shows the difference, given `options`."""
     first, chance = answer.suspects[0]
     sure = f"with {_percent(chance)} probability"
     if answer.commit is not None:
@@ -46,8 +49,9 @@ def render_bisection(answer: Answer, top: Path, replay: Path, *, width: int = DE
     )
     lines += ["", *wrap(searched, width)]
     if answer.commit is not None:
-        lines += ["", "To confirm it (the first command fails, the second passes):"]
-        lines += [f"  {command}" for command in commands(answer, replay)]
+        fails = "fails about that often" if answer.is_real else "fails"
+        lines += ["", f"To confirm it (the first command {fails}, the second passes):"]
+        lines += [f"  {command}" for command in commands(answer, replay, options)]
     elif {each.commit for each in answer.tested if each.reason} & dict(answer.suspects).keys():
         lines += ["", "next:   read the suspects' changes, since not all of them can be run"]
     elif first != answer.good:
@@ -55,15 +59,18 @@ def render_bisection(answer: Answer, top: Path, replay: Path, *, width: int = DE
     return "\n".join(lines)
 
 
-def commands(answer: Answer, replay: Path) -> list[str]:
+def commands(answer: Answer, replay: Path, options: Sequence[str] = ()) -> list[str]:
     """Return the two commands that show the difference, if a commit is named."""
     if answer.commit is None:
         return []
     name, file = answer.commit[:HASH_CHARS], shlex.quote(str(replay))
-    return [f"splitbrain replay {file} --revision {each}" for each in (name, f"{name}^")]
+    return [
+        f"splitbrain replay {file} --revision {each} {shlex.join(options)}".rstrip()
+        for each in (name, f"{name}^")
+    ]
 
 
-def bisection_to_json(answer: Answer, top: Path, replay: Path) -> dict[str, Any]:
+def bisection_to_json(answer: Answer, top: Path, replay: Path, options: Sequence[str] = ()) -> dict[str, Any]:
     """Return the answer as plain data."""
     return {
         "commit": answer.commit,
@@ -81,7 +88,7 @@ def bisection_to_json(answer: Answer, top: Path, replay: Path) -> dict[str, Any]
         "tested": [each._asdict() for each in answer.tested],
         "rate": round(answer.rate, 6),
         "seconds": round(answer.seconds, 3),
-        "commands": commands(answer, replay),
+        "commands": commands(answer, replay, options),
     }
 
 

@@ -12,7 +12,7 @@ from ..findings.catalog import OPEN_STATES, Sighting
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
-from .findings import folder_of, night_in_words, rows_of, sighting, state_of
+from .findings import bisect_command, folder_of, night_in_words, rows_of, sighting, state_of
 from .stored_story import read_story
 from .text import clock
 from .witness.page import section_of
@@ -88,6 +88,7 @@ def _commands(store: Path, finding: Finding, folder: Path | None) -> Iterator[tu
     yield "Repeat it, with your working copy if there is one", command("replay", finding.replay, *allowed)
     if finding.is_simulated:
         yield "Find the events that decided it", command("explain", finding.replay, "--cause", *allowed)
+    yield from (("Find its commit, in your checkout", each) for each in bisect_command(store, finding))
     if folder is not None:
         yield "Write a bug report", command("report", folder, "--issue", f"issue-{finding.id}")
     yield "Read this in a terminal", command("findings", "show", finding.id, "--store", store)

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..errors import UsageError
 from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.nights import Night, last_gone
+from ..plugins.allowed_code import CODE, allowing
+from ..store.directory import RunDirectory
 from ..store.recognise import shrunk_runs
 from ..store.replay_runs import run_of_replay
+from ..support.server_settings import AT
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
 from .code_changes import changes_before, read_changes
@@ -135,10 +141,29 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
             [line for name, text in rows for line in wrap(text, width, f"{name:<{longest}}  ")],
             _nights(finding.nights, width),
             changes_in_words(Path(store), finding),
-            [finding.command],
+            [
+                finding.command,
+                *(f"in your checkout: {each}" for each in bisect_command(Path(store), finding)),
+            ],
             ["newest runs", *(f"    {store}/{printable(each['path'])}" for each in runs)],
         ]
     )
+
+
+def bisect_command(store: Path, finding: Finding) -> list[str]:
+    """Return the command that finds the commit, if the finding is of real nodes in the user's repository."""
+    code = finding.replay / CODE
+    if finding.is_simulated or not finding.last.revision or not code.is_dir():
+        return []
+    with suppress(UsageError, KeyError):
+        spec = RunDirectory(finding.replay).read("run.json")["spec"]
+        if not spec.get("hosts") and AT not in spec["settings"]:
+            return [
+                shlex.join(
+                    ["splitbrain", "bisect", finding.id, "--store", str(store), *allowing([str(code)])]
+                )
+            ]
+    return []
 
 
 def render_shrunk(finding: Finding, replay: Path) -> str:

@@ -149,6 +149,8 @@ class Servers(System):
     """An OCI image to run the commands in, unless `--image` or `--program` says otherwise."""
     upgrade_to: ClassVar[str | None] = None
     """The default of `--upgrade-to`: an image, or the path of a program or of its folder."""
+    build_command: ClassVar[str | None] = None
+    """A shell command that builds its programs in the adapter's folder, before the first run of a command."""
     user: ClassVar[str | None] = None
     """The user to run as instead of root."""
     startup: ClassVar[float] = 30.0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import platform
 import re
 import signal
 from collections.abc import Mapping
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ..backends.capabilities import NAMESPACES, check_simulable, has, is_simulated
 from ..errors import UsageError, meant
 from ..plugins.source_files import is_ours, source_of
+from ..support.platforms import is_linux, needs_linux
 from .adapter import Servers
 from .roles import (
     ServerRole,
@@ -75,7 +75,7 @@ _TEXT = ("a string", lambda value: value is None or isinstance(value, str))
 _TEXTS, _SECONDS = ("a tuple of strings", _are_texts), ("a number of seconds", _is_seconds)
 _TABLE = ("a dict", lambda value: isinstance(value, Mapping))
 FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
-    **dict.fromkeys(("image", "upgrade_to", "user"), _TEXT),
+    **dict.fromkeys(("image", "upgrade_to", "build_command", "user"), _TEXT),
     "clients_use": (
         "a role or a tuple of roles",
         lambda value: value is None or isinstance(value, str) or _are_texts(value),
@@ -112,7 +112,7 @@ def check_attributes(system: type) -> None:
     for name in FORMS:
         # An adapter may have had a method `image` before that name got a meaning.
         if name not in ONLY_OF_A_ROLE and not (
-            name in ("image", "upgrade_to") and callable(getattr(system, name))
+            name in ("image", "upgrade_to", "build_command") and callable(getattr(system, name))
         ):
             _check_form(where, name, getattr(system, name))
     if not set(clients_roles(system)) <= set(system.roles):
@@ -246,8 +246,8 @@ def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> Non
         check_simulable(system)
     if compose_files(system) and not has(on, NAMESPACES):
         raise UsageError("A compose project runs only --on netns, where its services can reach nothing else.")
-    if platform.system() != "Linux":
-        raise UsageError("Servers can be tested from Linux only; use a virtual machine or a container.")
+    if not is_linux():
+        raise needs_linux("A test of servers")
     if 0 < hosts < nodes:
         raise UsageError(
             f"Each server needs a host of its own, and there are {hosts} for {nodes} nodes; name more hosts, "

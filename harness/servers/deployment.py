@@ -16,6 +16,7 @@ from ..backends.capabilities import (
 from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.allowed_code import admit_beside
+from ..plugins.build_commands import build_once
 from ..plugins.local_files import adapter_files, files_beside, texts_of
 from ..runner.deployment import SteppedNodes
 from ..support.server_settings import UPGRADE_TO, disk_model
@@ -50,6 +51,8 @@ class Roles(SteppedNodes):
         from .described import Described  # noqa: PLC0415  it imports an HTTP client
 
         system, spec, workload = self.system, self.spec, self.resolved.workload
+        check_backend(system, spec.on, len(spec.members), len(spec.hosts))
+        build_once(system)
         builds = fetch_builds(system, spec.settings, over_ssh=bool(spec.hosts))
         if UPGRADE_TO not in (*builds, *spec.settings) and any(
             isinstance(fault, Upgrade) for fault in self.resolved.faults.values()
@@ -59,7 +62,6 @@ class Roles(SteppedNodes):
         disk_model(spec.settings)
         if spec.skip_idle and spec.hosts:
             raise UsageError("Idle time can be skipped only on one machine; over ssh, use --skip-idle 0.")
-        check_backend(system, spec.on, len(spec.members), len(spec.hosts))
         role_source(system).check_clients(
             workload.name_among(system.workloads), (*workload.functions, *workload.other_functions)
         )

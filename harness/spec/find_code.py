@@ -12,6 +12,10 @@ The working copy is the first of these that has the files, and the name of the s
 4. the original;
 5. any end of the original's path, from the current folder or from a folder above the run.
 
+A neighbouring checkout may be of another commit. So 4 is left out if the user is in another checkout, and 5
+never leads into a checkout that holds neither the user nor the run. Neither is tried if 3 has the system's
+file, and lacks only its programs.
+
 Nothing is loaded here. Whether a file may be is decided in `plugins/allowed_code.py`.
 """
 
@@ -26,6 +30,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..plugins.allowed_code import CODE, digest, run_with_copy
 from ..plugins.source_files import is_path
+from ..support.checkouts import checkout_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -187,11 +192,25 @@ def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iter
     if file.relative:
         if run.is_relative_to(file.original.removesuffix(file.relative) or "/"):
             yield original
-        yield here / file.relative
+        own = [folder / file.relative for folder in filter(None, (here, checkout_of(here)))]
+        yield from own
+        if any(_has_code_of(name, file, place) for place in own):
+            return
     elif is_relative and beside is None:
         yield here / stated
-    yield original
-    yield from _below((here, *run.parents), _end(file.original))
+    ours = checkout_of(here)
+    if ours is None or checkout_of(original) is None or original.is_relative_to(ours):
+        yield original
+    for each in _below((here, *run.parents), _end(file.original)):
+        top = checkout_of(each)
+        if top is None or here.is_relative_to(top) or run.is_relative_to(top):
+            yield each
+
+
+def _has_code_of(name: str, file: SourceFile, place: Path) -> bool:
+    """Return whether a place has the file of a reference, even if its programs are not built."""
+    folder = _folder_of(place, file)
+    return folder is not None and _has_code(folder, {name: file}, [file], as_it_was=False)
 
 
 def _below(folders: Sequence[Path], parts: Sequence[str]) -> Iterator[Path]:
@@ -210,7 +229,7 @@ def _has_code(
     folder: Path, named: Mapping[str, SourceFile], code: Sequence[SourceFile], *, as_it_was: bool
 ) -> bool:
     """Return whether a folder has a working copy. A fix may have removed a file that no reference names."""
-    needed = [file for file in code if file.program or file in named.values()]
+    needed = [file for file in code if (file.program and not file.built) or file in named.values()]
     try:
         if not all((folder / file.path).is_file() for file in needed):
             return False
@@ -258,7 +277,9 @@ def _restore_permissions(folder: Path, code: Sequence[SourceFile]) -> None:
 
 
 def _changes(folder: Path, code: Sequence[SourceFile]) -> str:
-    changed = [file.path for file in code if _has_changed(folder, file)]
+    changed = [file.path for file in code if not file.built and _has_changed(folder, file)]
+    if not changed and any(file.built for file in code):
+        return "its programs are those of this checkout"
     if not changed:
         return "it is as it was in the run"
     more = len(changed) - MAX_CHANGES_NAMED

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from ..errors import UsageError
 from ..plugins.allowed_code import CODE as CODE  # noqa: PLC0414  it was released here
 from ..plugins.allowed_code import code_files, digest, run_with_copy
+from ..plugins.build_commands import build_command_of
 from ..plugins.local_files import files_beside
 from ..plugins.source_files import is_ours, is_path, roots_of, source_of
 from ..store.directory import RunDirectory
@@ -49,6 +50,8 @@ class SourceFile(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
     relative: str = ""
     """The original's path from the folder in which the command ran, if it lay below that."""
     executable: bool = False
+    built: bool = False
+    """Whether it is a program that a checkout need not have, since the adapter has a build command."""
 
 
 def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()) -> tuple[SourceFile, ...]:
@@ -73,9 +76,10 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
         if file in kept or is_executable:
             copy.chmod(mode & 0o777 | 0o600)
         relative = file.relative_to(Path.cwd()).as_posix() if file.is_relative_to(Path.cwd()) else ""
-        copied.append(
-            SourceFile(path.as_posix(), str(file), digest(copy), file not in loaded, relative, is_executable)
+        source = SourceFile(
+            path.as_posix(), str(file), digest(copy), file not in loaded, relative, is_executable
         )
+        copied.append(replace(source, built=source.program and build_command_of(resolved.system) is not None))
     return _with_first_originals(copied)
 
 

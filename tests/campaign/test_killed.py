@@ -51,11 +51,10 @@ CAMPAIGN = ("campaign", "night.toml", "--allow", "rare.py", "--jobs", "1")
 EXPLORE = ("explore", "./rare.py:Rare", "--on=local", "--faults=kill", "--seeds=1", "--shrink=0")
 SIGNALS = (signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 WITHOUT_CANARY = """
-import signal, sys
+import sys
 from splitbrain.campaign import execute
 from splitbrain.main import main
 
-signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs ignore it
 read_plan = execute.read_plan
 execute.read_plan = lambda path: ((read := read_plan(path))[0], tuple(t for t in read[1] if not t.canary))
 sys.exit(main(sys.argv[1:]))

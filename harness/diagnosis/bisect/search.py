@@ -74,12 +74,20 @@ class Answer:
     seconds: float
     replay: Replay | None
     """A run that fails with the commit and not before it. None means the given replay."""
+    is_real: bool = False
+    """Whether the runs were on real processes, where one may pass although it has the bug."""
 
     @property
     def commit(self) -> str | None:
         """The commit that introduced the failure, if its probability is high enough."""
         first, chance = self.suspects[0]
         return first if chance >= MIN_CONFIDENCE and first != self.good else None
+
+
+def likely_suspects(suspects: Suspects) -> tuple[tuple[str, float], ...]:
+    """Return the commits that are worth reporting, with their probabilities, the likeliest first."""
+    chances = sorted(zip(suspects.ids, suspects.chances(), strict=True), key=lambda each: -each[1])
+    return tuple(each for each in chances if each[1] >= MIN_REPORTED_PROBABILITY) or tuple(chances[:1])
 
 
 @dataclass
@@ -186,13 +194,9 @@ class Bisection:
 
     def _answer(self, best: int) -> Answer:
         chances, ids = self.suspects.chances(), self.suspects.ids
-        likely = sorted(
-            (place for place in range(len(ids)) if chances[place] >= MIN_REPORTED_PROBABILITY),
-            key=lambda place: -chances[place],
-        )
         number = self._failing(best)
         return Answer(
-            suspects=tuple((ids[place], chances[place]) for place in likely),
+            suspects=likely_suspects(self.suspects),
             good=ids[0],
             of=len(ids) - 1,
             tested=tuple(

@@ -11,7 +11,7 @@ import importlib.util
 import os
 import sys
 import tempfile
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from ...errors import UsageError
 from ...plugins import registry
 from ...plugins.allowed_code import admit
-from ...plugins.revisions import git
+from ...plugins.revisions import git, trust_checkout_of
 from ...plugins.source_files import package_of, source_of
 from ...replay.file import with_references
 from .suspects import Commit, Suspects
@@ -49,6 +49,10 @@ class Tree:
         """Check out a commit, and remove all other files."""
         git(self.path, *CHECKOUT, "checkout", "--quiet", "--force", "--detach", commit)
         git(self.path, "clean", "--quiet", "--force", "--force", "-d", "-x")
+
+    def place_of(self, path: Path) -> Path:
+        """Return where a path of the repository is in the tree. Any other path stays as it is."""
+        return self.path / path.relative_to(self.top) if path.is_relative_to(self.top) else path
 
     def original(self, case: RunSpec) -> RunSpec:
         """Return a case of the tree with its references to files back in the repository."""
@@ -111,7 +115,7 @@ def repository_of(case: RunSpec) -> Path:
     Raises:
         UsageError: the system is part of splitbrain or of no repository, or its code is not allowed.
     """
-    file = _file_of(case.system)
+    file = file_of(case.system)
     if file is None or file.is_relative_to(Path(__file__).parents[2]):
         raise UsageError(
             f"The system {case.system} is part of splitbrain itself; only one in a repository of your own "
@@ -120,17 +124,20 @@ def repository_of(case: RunSpec) -> Path:
     if not file.exists():
         raise UsageError(f"The system can't be loaded: the file {file} does not exist.")
     admit(file, package_of(file)[0])
+    trust_checkout_of(file)
     try:
         return Path(git(file.parent, "rev-parse", "--show-toplevel")).resolve()
     except UsageError as error:
         raise UsageError(f"{file} is not in a Git repository, so it has no other revisions.") from error
 
 
-def _file_of(system: str) -> Path | None:
+def file_of(system: str) -> Path | None:
     """Return the file in which a system lies, without loading it; None if there is none."""
     place, colon, _ = (registry.registered_as("systems", system) or system).rpartition(":")
     if colon and (place.endswith(".py") or "/" in place):
         return Path(place).resolve()
+    if not colon and "/" in system:  # an executable
+        return Path(system).resolve()
     top = place.partition(".")[0]
     if top == "splitbrain":
         return None
@@ -144,6 +151,14 @@ def commit_of(top: Path, revision: str) -> str:
         return git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
     except UsageError as error:
         raise UsageError(f"There is no revision {revision!r} in {top}.") from error
+
+
+def release_before(top: Path, bad: str) -> str:
+    """Return the newest tag before a revision, or else the first commit."""
+    commit = commit_of(top, bad)
+    with suppress(UsageError):
+        return git(top, "describe", "--tags", "--abbrev=0", f"{commit}^")
+    return git(top, "rev-list", "--first-parent", "--max-parents=0", "--abbrev-commit", commit)
 
 
 def commits_between(top: Path, good: str, bad: str) -> Suspects:

@@ -139,6 +139,7 @@ def load_module(path: Path) -> ModuleType:
         "workloads": possible,
         **{name: getattr(server, name) for name in ATTRIBUTES if getattr(server, name) is not None},
         **({"nodes": {name: _role(role) for name, role in server.roles.items()}} if server.roles else {}),
+        "build_command": server.build,
         "server": server,
         "calls": calls,
         "here": path.parent,

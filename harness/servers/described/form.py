@@ -122,6 +122,7 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     packages: dict[str, str] | None = None
     path: tuple[str, ...] | None = None
     upgrade_to: str | None = None
+    build: str | None = None
     workloads: tuple[str, ...] | None = None
     takes: str | tuple[str, ...] | None = None
     promises: tuple[str, ...] | None = None

@@ -1,0 +1,125 @@
+"""Repeats the plan of a run on real processes with the code of other revisions."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import tempfile
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from ...errors import UsageError
+from ...plugins import registry
+from ...plugins.allowed_code import allowing, code_files, run_with_copy
+from ...plugins.build_commands import build, build_command_of, mark_as_built
+from ...plugins.revisions import is_tracked
+from ...plugins.source_files import roots_of
+from ...runner.unfinished import with_what_was_recorded
+from ...spec.find_code import find_code, with_references
+from ...spec.record import RunRecord, stored_record, write_record
+from ...store.directory import RunDirectory
+from ...support.server_settings import PROGRAM
+from ...support.subcommand import Subcommand
+from .tree import Tree, file_of, other_revisions
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ...spec.run_spec import RunSpec
+
+
+@dataclass
+class RealRevisions:
+    """A run whose references lead into `tree`. `adapter` is the working copy of its system's file."""
+
+    tree: Tree
+    record: RunRecord
+    adapter: Path
+    build: tuple[str, Path] | None
+    """The build command, and its folder in the tree."""
+    _commit: str = ""
+
+    def check_out(self, commit: str) -> None:
+        """Check out and build a commit. Raises UsageError if it doesn't build."""
+        if commit == self._commit:
+            return
+        self._commit = ""
+        self.tree.check_out(commit)
+        if self.adapter.suffix in (".py", ".toml") and not self.tree.place_of(self.adapter).exists():
+            self._lend_adapter()
+        if self.build is not None:
+            build(*self.build)
+        mark_as_built(self.tree.place_of(self.adapter))
+        self._commit = commit
+
+    def _lend_adapter(self) -> None:
+        """Copy the adapter into a revision that is older than it is."""
+        for file in (file for root in roots_of(self.adapter) for file in code_files(root)):
+            if not (copy := self.tree.place_of(file)).exists():
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(file, copy)
+
+    def run(self) -> Mapping[str, Any]:
+        """Run the plan once with the revision that is checked out, and return the verdict."""
+        with tempfile.TemporaryDirectory(dir=self.tree.path.parent) as folder:
+            described, store = RunDirectory(Path(folder)), Path(folder, "store")
+            write_record(described, self.record)
+            words = ["replay", folder, *allowing([str(self.tree.path)])]
+            verdict = Subcommand(words, store, self.record.spec.longest_seconds).wait()
+            return with_what_was_recorded(verdict, store)
+
+
+@contextmanager
+def real_revisions(directory: RunDirectory, command: str | None) -> Iterator[RealRevisions]:
+    """Yield a stored run in a worktree of its system's repository. `command` replaces the adapter's build.
+
+    Raises:
+        UsageError: it has no other revisions here, or there is no way to build them.
+    """
+    record = stored_record(directory)
+    spec = find_code(record.spec, [replace(file, built=file.program) for file in record.code], directory.path)
+    adapter = file_of(spec.system)
+    if spec.endpoints or spec.hosts or spec.is_of_compose_project:
+        raise UsageError(
+            f"{directory.path} ran on a running system, SSH hosts or a compose project, where splitbrain "
+            "can't install another revision. Find the failure on this machine, and name that run."
+        )
+    if adapter is not None and run_with_copy(adapter):
+        raise UsageError(
+            f"No working copy of {adapter.name} was found; give this command in a checkout of its repository."
+        )
+    with other_revisions(spec) as (tree, _):
+        assert adapter is not None
+        own = build_command_of(registry.find("systems", spec.system).value)
+        how = (command, tree.path) if command else own and (own[0], tree.place_of(own[1].parent))
+        if how is None:
+            _refuse_unbuilt(record, adapter, tree.top)
+        moved = replace(record, spec=_in_tree(spec, tree), code=(), outcome=None)
+        yield RealRevisions(tree, moved, adapter, how)
+
+
+def _in_tree(spec: RunSpec, tree: Tree) -> RunSpec:
+    def moved(file: str) -> str:
+        path = Path(file).resolve()
+        # A workload or a fault that Git doesn't know is part of the test, and stays as it is.
+        return str(tree.place_of(path) if path == file_of(spec.system) or is_tracked(path) else path)
+
+    program = spec.settings.get(PROGRAM)
+    settings = {**spec.settings, PROGRAM: str(tree.place_of(Path(program)))} if program else spec.settings
+    return replace(with_references(spec, moved), settings=settings)
+
+
+def _refuse_unbuilt(record: RunRecord, adapter: Path, top: Path) -> None:
+    """Raise `UsageError` if the run has a program that a checkout lacks until it is built."""
+    own = next((file for file in record.code if adapter.as_posix().endswith(f"/{file.path}")), None)
+    base = adapter.parents[own.path.count("/")] if own else adapter.parent
+    for file in (file for file in record.code if file.program and not is_tracked(base / file.path)):
+        example = shlex.quote("make" if (top / "Makefile").is_file() else "COMMAND")
+        raise UsageError(
+            f"{file.path} is not in Git, so it has to be built for each revision. Add --build {example}, or "
+            "name the build command in the adapter."
+        )
