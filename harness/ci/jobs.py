@@ -5,7 +5,7 @@ It then writes reports whatever the outcome, and fails by the exit codes of the 
 
 A push starts with an empty store and fixed seeds, so that only a change of the code changes its result. A
 night takes new seeds, and the store of the night before from the service's cache, and replays its open
-findings.
+findings. It also searches on real processes, if a system can't be simulated.
 """
 
 from __future__ import annotations
@@ -43,6 +43,10 @@ _PRUNE_AND_EXPORT = (
     f"{IF_STORED} splitbrain runs prune --store {STORE} --older-than {JOURNAL_DAYS}d",
     f"{EXPORT} --allow .",
 )
+SINCE = f'--since "${{{BEGAN}:-1d}}"'
+EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
+"""Follows a test that failed, so that known findings fail no job."""
+NIGHT_SECONDS = 1800.0
 USUAL_PYTHON = "3.12"
 WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
 """The end of a wheel's name says where it installs, as in `-cp311-cp311-linux_x86_64.whl`."""
@@ -56,10 +60,18 @@ GITHUB_MINUTES = 360
 
 
 class Tested(NamedTuple):
-    """A system of a job. `search_options` are for `explore`, and None if it is not searched."""
+    """A system of a job, with the options for `explore` in simulation or at night. None is no such search."""
 
     system: str
     search_options: tuple[str, ...] | None = None
+    night_options: tuple[str, ...] | None = None
+
+
+class Step(NamedTuple):
+    """A command that tests a system."""
+
+    command: str
+    only_at_night: bool = False
 
 
 @dataclass(frozen=True)
@@ -72,6 +84,8 @@ class Job:
     seconds: float
     setup: tuple[str, ...] = ()
     options: tuple[str, ...] = ()
+    night_seconds: float = NIGHT_SECONDS
+    """For the search of each system that can't be simulated."""
 
     name: ClassVar[str] = "splitbrain"
     on_push: ClassVar[bool] = True
@@ -102,7 +116,9 @@ class Job:
     @property
     def minutes(self) -> int:
         """How long the job may take."""
-        return max(60, 30 + math.ceil(2 * len(self.systems) * self.seconds / 60))
+        searches = sum(each.night_options is not None for each in self.systems)
+        seconds = 2 * len(self.systems) * self.seconds + searches * self.night_seconds
+        return max(60, 30 + math.ceil(seconds / 60))
 
     def preparation(self) -> list[str]:
         """Return the commands that prepare a fresh machine."""
@@ -125,7 +141,7 @@ class Job:
         )
         return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
 
-    def tests(self) -> dict[str, str]:
+    def tests(self) -> dict[str, Step]:
         """Return the commands that test the systems, by the name of their step."""
         seconds, store = f"{self.seconds:g}", ("--store", STORE)
         is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
@@ -133,23 +149,39 @@ class Job:
 
         def command(words: Sequence[str], options: Sequence[str]) -> str:
             # The user's options come last, so that a `--seed` among them counts.
-            return f"{_join('splitbrain', *words, *store)} {SEED} {_join(*options)}".rstrip()
+            test = f"{_join('splitbrain', *words, *store)} {SEED} {_join(*options)}".rstrip()
+            return f"{test} || {EXCUSE}"
 
         tests = {}
-        for number, (system, search_options) in enumerate(self.systems, 1):
+        for number, (system, search_options, night_options) in enumerate(self.systems, 1):
             name = "it" if len(self.systems) == 1 else _step_name(system, number, self.systems)
-            tests[f"Run {name} on real processes"] = command(("run", system, *limit), self.options)
+            tests[f"Run {name} on real processes"] = Step(command(("run", system, *limit), self.options))
             if search_options is not None:
-                tests[f"Search {name} in simulation"] = command(
-                    ("explore", system, "--time", seconds), search_options
+                tests[f"Search {name} in simulation"] = Step(
+                    command(("explore", system, "--time", seconds), search_options)
+                )
+            if night_options is not None:
+                # A known bug must not end the search. `reports` shrinks the findings that need attention.
+                words = (
+                    "explore",
+                    system,
+                    "--time",
+                    f"{self.night_seconds:g}",
+                    "--keep-going",
+                    "--shrink",
+                    "0",
+                )
+                tests[f"Search {name} on real processes"] = Step(
+                    command(words, night_options), only_at_night=True
                 )
         return tests
 
     def reports(self, service: str) -> list[str]:
         """Return the commands that explain failures, and write JUnit, pages and GitHub's annotations."""
-        listed = f'splitbrain runs --store {STORE} --since "${{{BEGAN}:-1d}}" --format'
+        listed = f"splitbrain runs --store {STORE} {SINCE} --format"
         return [
             f"{IF_STORED} splitbrain findings shrink --store {STORE} --allow .",
+            f"{IF_STORED} splitbrain findings --store {STORE}",
             *[f"{listed} github"] * (service == "github"),
             f"{listed} junit > {JUNIT}",
             *_PRUNE_AND_EXPORT,
@@ -198,9 +230,11 @@ class CampaignJob(Job):
         """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
         return ("campaign", self.systems[0].system, *allowing((".", *self.needs.endpoints)), *self.options)
 
-    def tests(self) -> dict[str, str]:
+    def tests(self) -> dict[str, Step]:
         """Return the command that runs the campaign."""
-        return {"Run the campaign": _join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)}
+        return {
+            "Run the campaign": Step(_join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT))
+        }
 
     def reports(self, service: str) -> list[str]:  # noqa: ARG002  the same everywhere
         """Return the commands that write the pages. The campaign has explained its failures itself."""
@@ -237,8 +271,12 @@ def github(job: Job, _file: str) -> str:
     steps = [*_github_cache(job, "restore"), *steps, "- name: Install"]
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
-    steps += _script(*job.preparation())
+    # In a container the steps run as root, and Git refuses the checkout, which belongs to the runner's user.
+    trust = ['git config --global --add safe.directory "$GITHUB_WORKSPACE"'] * bool(job.needs.packages)
+    steps += _script(*trust, *job.preparation())
     steps += _github_tests(job)
+    # A campaign lists the commits since its last night.
+    history = [] if job.on_push else ["  with:", "    fetch-depth: 0"]
     when, event = ("on every push", "push") if job.on_push else ("by hand", "workflow_dispatch")
     return _text(
         f"# Runs {when} and each night. Written by `splitbrain ci github`; it is yours to change.",
@@ -247,10 +285,10 @@ def github(job: Job, _file: str) -> str:
         *("permissions:", "  contents: read"),
         *("jobs:", "  splitbrain:"),
         *_indent(4, "runs-on: ubuntu-latest", f"timeout-minutes: {job.minutes}", *machine, "steps:"),
-        *_indent(6, "- uses: actions/checkout@v7", *steps, "- name: Report", f"  {ALWAYS}"),
+        *_indent(6, "- uses: actions/checkout@v7", *history, *steps, "- name: Report", f"  {ALWAYS}"),
         *_indent(6, *_script(*job.reports("github"))),
         *_indent(6, *_github_cache(job, "save")),
-        *_indent(6, "- uses: actions/upload-artifact@v7", f"  {ALWAYS}", "  with:"),
+        *_indent(6, "- uses: actions/upload-artifact@v7", "  if: ${{ always() }}", "  with:"),
         *_indent(10, "name: splitbrain", "path: |", f"  {STORE}", f"  {PAGES}", f"  {JUNIT}"),
     )
 
@@ -260,18 +298,19 @@ def _github_tests(job: Job) -> list[str]:
     if job.on_push:
         began = f'{IF_STORED} echo "{BEGAN}=$(date -u +%FT%TZ)" >> "$GITHUB_ENV"'
         steps += ["- name: Replay the open findings", f"  if: {AT_NIGHT}", *_script(began, job.replays())]
-    for name, command in job.tests().items():
-        steps += [f"- name: {name}", *[f"  {ALWAYS}"] * job.on_push, f"  run: {_yaml(command)}"]
+    for name, (command, only_at_night) in job.tests().items():
+        condition = f"if: ${{{{ !cancelled() && {AT_NIGHT} }}}}" if only_at_night else ALWAYS
+        steps += [f"- name: {name}", *[f"  {condition}"] * job.on_push, f"  run: {_yaml(command)}"]
     return steps
 
 
 def _github_cache(job: Job, action: str) -> list[str]:
     """Return the step that restores or saves the store.
 
-    `actions/cache` itself would save nothing after a failure. An entry can't be changed, so each job saves
-    one of its own, and restores the newest whose key begins alike.
+    `actions/cache` itself would save nothing after a failure or a timeout. An entry can't be changed, so
+    each job saves one of its own, and restores the newest whose key begins alike.
     """
-    conditions = [*["!cancelled()"] * (action == "save"), *[AT_NIGHT] * job.on_push]
+    conditions = [*["always()"] * (action == "save"), *[AT_NIGHT] * job.on_push]
     prefix = f"{job.cache_key}-"
     return [
         f"- name: {action.capitalize()} the findings of the nights",
@@ -286,7 +325,11 @@ def _github_cache(job: Job, action: str) -> list[str]:
 
 def gitlab(job: Job, _file: str) -> str:
     """Return a job for GitLab CI."""
-    tests = [f"{command} || code=$?" for command in job.tests().values()]
+    unless_night = 'test "$CI_PIPELINE_SOURCE" != schedule || '
+    tests = [
+        f"{unless_night * only_at_night}{command} || code=$?"
+        for command, only_at_night in job.tests().values()
+    ]
     first = f"code=0; {job.replays()} || code=1" if job.on_push else "code=0"
     script = [*job.preparation(), first, *tests, *job.reports("gitlab"), "exit $code"]
     return _text(
@@ -308,7 +351,16 @@ def _gitlab_nights(job: Job) -> list[str]:
     cache = ["  paths:", f"    - {STORE}", "  when: always"]
     if not job.on_push:
         by_hand = '  - if: $CI_PIPELINE_SOURCE == "web"'
-        return ["rules:", scheduled, by_hand, "cache:", f"  key: {job.cache_key}", *cache]
+        return [
+            "variables:",
+            '  GIT_DEPTH: "0"',
+            "rules:",
+            scheduled,
+            by_hand,
+            "cache:",
+            f"  key: {job.cache_key}",
+            *cache,
+        ]
     return [
         *("variables:", '  SEED: "0"', f"  {BEGAN}: $CI_JOB_STARTED_AT", "  POLICY: pull"),
         *("rules:", scheduled, "    variables:"),

@@ -17,6 +17,7 @@ from ..faults.lookup import hits_disks
 from ..faults.targets import split_aim
 from ..plugins import registry
 from ..plugins.allowed_code import code_files
+from ..plugins.build_commands import build_command_of
 from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ..runner.prepare import RunOptions, named_plan, prepare
@@ -98,7 +99,12 @@ def needs_of(
             "the program docker-compose, version 2 or later",
         ]
     if is_server and not wanted:
-        wanted.append(f"the programs of {system.name}, which names no `packages`")
+        built = build_command_of(system)
+        wanted.append(
+            f"the tools that `{built[0]}` runs"
+            if built
+            else f"the programs of {system.name}, which names no `packages`"
+        )
     # As in `Servers.packages`, a text with a blank is no Debian package.
     packages = {each for each in wanted if " " not in each}
     return Needs(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from itertools import takewhile
 from pathlib import Path
@@ -9,8 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..backends.capabilities import FOREIGN, can
 from ..ci.campaigns import is_plan, needs_of_plan
-from ..ci.jobs import SERVICES, CampaignJob, Job, Tested, from_here
+from ..ci.jobs import NIGHT_SECONDS, SERVICES, CampaignJob, Job, Tested, from_here
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
@@ -18,13 +20,15 @@ from ..running.endpoints import refuse_secrets
 from ..spec.options import with_settings
 from ..support.typed_json import replace_file
 from .campaign import campaign
-from .options import FILE, emit, time_option
+from .explore import explore
+from .options import FILE, SECONDS, emit, time_option
 from .run import refuse_extra_arguments, run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 AFTER_DASHES = "splitbrain.after_dashes"
+RUN_SECONDS = 60.0
 
 
 class _Command(click.Command):
@@ -51,7 +55,13 @@ class _Command(click.Command):
     metavar="COMMAND",
     help="A shell command to run before the tests, such as one that builds your program. Repeatable.",
 )
-@time_option("Seconds for the run, and for the search.", default=60.0)
+@time_option("Seconds for the run, and for the search in simulation [default: 60].")
+@click.option(
+    "--night",
+    type=SECONDS,
+    metavar="S",
+    help="Seconds for a night's search of each server [default: --time if given, or else 1800].",
+)
 @click.option(
     "--output",
     type=FILE,
@@ -64,17 +74,19 @@ def ci(
     options: tuple[str, ...] = (),
     install: str | None,
     setup: tuple[str, ...] = (),
-    seconds: float,
+    seconds: float | None,
+    night: float | None = None,
     output: Path | None,
 ) -> None:
     """Write a CI job that tests each SYSTEM, or a file that builds a container with splitbrain.
 
     SYSTEM is what `splitbrain run` takes, and RUN OPTIONS are passed on to it. The job installs what the
     systems need, runs each on real processes, searches simulated runs if it can be simulated, and keeps runs,
-    pages and a JUnit report. A push has fixed seeds. A night has new ones, and replays the open findings. If
-    SYSTEM is the plan of a campaign, the job runs that each night, and the options are those of `splitbrain
-    campaign`.
+    pages and a JUnit report. A push has fixed seeds. A night has new ones, replays the open findings,
+    and searches servers on real processes. If SYSTEM is the plan of a campaign, the job runs that each night,
+    and the options are those of `splitbrain campaign`.
     """
+    night, seconds = night or seconds or NIGHT_SECONDS, seconds or RUN_SECONDS
     systems, options = _systems_and_options(system, options)
     plans = list(filter(is_plan, systems))
     if plans and len(systems) > 1:
@@ -91,14 +103,14 @@ def ci(
         for name, given in asked.items():
             found = registry.find("systems", name)
             needed[name] = needs_of(found, given["on"], given["settings"], given["faults"], given["plan"])
-            tested.append(
-                Tested(from_here(name), search_options(found, given) if needed[name].simulated else None)
-            )
+            search = search_options(found, given) if needed[name].simulated else None
+            is_real = search is None and can(found.value, FOREIGN) and not needed[name].endpoints
+            tested.append(Tested(from_here(name), search, _night_options(name, options) if is_real else None))
         needs = needs_of_all(list(needed.values()))
     if install and not install.startswith((".", "/", "~")) and os.path.exists(install):  # noqa: PTH110  it never raises
         install = f"./{install}"  # pip would fetch a package of that name
     kind = CampaignJob if plans else Job
-    job = kind(tuple(tested), needs, from_here(install or installed_from()), seconds, setup, options)
+    job = kind(tuple(tested), needs, from_here(install or installed_from()), seconds, setup, options, night)
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))
@@ -124,6 +136,21 @@ def _systems_and_options(system: str, rest: Sequence[str]) -> tuple[list[str], t
     )
     more = list(takewhile(lambda word: not is_program or _is_system(word), before_dashes))
     return list(dict.fromkeys([system, *more])), tuple(rest[len(more) :])
+
+
+def _night_options(system: str, options: Sequence[str]) -> tuple[str, ...] | None:
+    """Return the options of `run` that `explore` has too, as they were typed. None: it can't follow them."""
+    typed, _, given = run.make_parser(click.Context(run)).parse_args([system, *options])
+    shared = {flag for parameter in explore.params for flag in parameter.opts}
+    words = []
+    for parameter in dict.fromkeys(given):
+        if isinstance(parameter, click.Option) and not parameter.is_flag and parameter.opts[0] in shared:
+            values = typed[parameter.name or ""]
+            words += [f"{parameter.opts[0]}={each}" for each in (values if parameter.multiple else [values])]
+    arguments = typed["arguments"] if isinstance(typed["arguments"], tuple | list) else ()
+    if any(word.startswith(("./", "../")) for word in arguments):
+        return None  # only `run` resolves these paths in the job's folder
+    return (*words, *[f"--setting=args={json.dumps(arguments)}"] * bool(arguments))
 
 
 def _is_system(word: str) -> bool:

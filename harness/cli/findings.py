@@ -3,34 +3,48 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import shlex
 from contextlib import contextmanager
 from datetime import UTC, date, datetime
+from pathlib import Path
 from time import process_time
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..compat.findings import current_id
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
-from ..findings.marks import change_remark
+from ..findings.fingerprint import UNDER
+from ..findings.marks import IN_REPOSITORY, change_remark, change_remark_in, repository_file
 from ..plugins.revisions import commit_of
 from ..report import findings as report
 from ..report.findings import state_of
+from ..store.directory import RunDirectory
 from ..store.index import Index, Query
+from ..support.platforms import needs_linux
 from ..support.typed_json import to_json
 from .options import emit, json_option, store_option, time_option
-from .runs import open_index
+from .runs import moment, open_index
 from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
-
 
 MAX_RUNS_LISTED = 10
 DEFAULT_SHRINK_SECONDS = 30.0
+REAL_SHRINK_SECONDS, MAX_REAL_SHRINKS = 120.0, 3
+WHOLE_ID = re.compile(r"[a-z0-9-]+-[0-9a-f]{6}(-[0-9a-f]{4}(-no-faults|-under-[a-z0-9+-]+)?)?")
+
+in_repository_option = click.option(
+    "--in-repo",
+    "in_repository",
+    is_flag=True,
+    help=f"Write the mark to {IN_REPOSITORY} in this checkout, so that CI gets it with your next commit.",
+)
 
 
 @contextmanager
@@ -102,25 +116,54 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 @click.option(
     "--why", default="", show_default=False, metavar="TEXT", help="A note, such as a ticket number."
 )
+@in_repository_option
 @store_option
-def known(name: str, store: Path, *, until: date, why: str) -> None:
+def known(name: str, store: Path, *, until: date, why: str, in_repository: bool = False) -> None:
     """Mark a finding as known until a date. After that date it needs attention again."""
-    _mark(store, _find(store, name), known_until=until, why=why, fixed_by=None, fixed_at=None)
+    mark = _mark_in_repository if in_repository else _mark
+    mark(store, name, known_until=until, why=why, fixed_by=None, fixed_at=None)
 
 
 @findings.command()
 @click.argument("name", metavar="ID")
 @click.option("--by", "revision", required=True, metavar="REV", help="The commit that fixed it.")
+@in_repository_option
 @store_option
-def fixed(name: str, store: Path, *, revision: str) -> None:
+def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False) -> None:
     """Record which commit fixed a finding. It is reopened if it occurs in code that has that commit."""
-    finding, commit = _find(store, name), commit_of(revision, store)
+    mark, folder = (_mark_in_repository, Path.cwd()) if in_repository else (_mark, store)
+    commit, now = commit_of(revision, folder), datetime.now(UTC).replace(microsecond=0)
+    mark(store, name, fixed_by=commit or revision, fixed_at=now, known_until=None)
     if commit is None:
         click.echo(
-            f"Git has no commit {revision} at {store}, so any later failure reopens the finding.", err=True
+            f"Git has no commit {revision} at {folder}, so any later failure reopens the finding.", err=True
         )
-    now = datetime.now(UTC).replace(microsecond=0)
-    _mark(store, finding, fixed_by=commit or revision, fixed_at=now, known_until=None)
+
+
+@findings.command()
+@click.argument("code", type=click.IntRange(0, 255))
+@click.option(
+    "--since",
+    callback=moment,
+    required=True,
+    metavar="WHEN",
+    help="When the test began: a date, or such as 2h.",
+)
+@store_option
+def excuse(code: int, store: Path, *, since: str) -> int:
+    """Exit with a test's exit CODE, or with 0 if it failed for known findings only.
+
+    \b
+    For a CI job:
+        splitbrain run ./db.toml || splitbrain findings excuse $? --since 1h
+    """  # noqa: D301  click takes the character itself for "don't wrap"
+    if code != INVALID or not store.is_dir():
+        return code
+    with open_findings(store) as (_, found):
+        shown = [each for each in found if each.last.at >= since]
+    for finding in shown:
+        emit(f"{finding.id}: {state_of(finding)}")
+    return VALID if shown and all(each.state == "known" for each in shown) else code
 
 
 @findings.command()
@@ -152,32 +195,60 @@ def split(name: str, what: tuple[str, ...], store: Path) -> None:
 
 @findings.command()
 @click.argument("names", metavar="[ID]...", nargs=-1)
-@time_option("Processor seconds per finding.", default=DEFAULT_SHRINK_SECONDS)
+@time_option("Seconds per finding [default: 30 of processor time, for servers 120].")
 @store_option
-def shrink(names: tuple[str, ...], store: Path, *, seconds: float) -> None:
-    """Shrink the replay files of findings [default: all that need attention].
+def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> None:
+    """Shrink findings [default: those that need attention].
 
-    Only simulated findings can be shrunk. The results are in the folder `findings` of the store, and each is
-    printed with its story and its handlers.
+    A simulated finding gets a small replay file in the folder `findings` of the store, which is printed with
+    its story and its handlers. A finding of servers gets the smallest fault plan that still fails. Without an
+    ID, at most three of those are shrunk, and none that was shrunk before or is of a running system.
     """
+    _check_platform("shrink")
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or [
             each for each in found if each.state in OPEN_STATES
         ]
+    plans = 0
     for finding in chosen:
-        if finding.is_simulated:
-            try:
-                emit(report.render_shrunk(finding, shrink_finding(store, finding, seconds)))
-            except UsageError as error:
-                if names:
-                    raise
-                click.echo(f"{finding.id}: {error}", err=True)  # it may have been fixed
-        elif names:
-            raise UsageError(
-                f"{finding.id} was seen on real processes only; "
-                f"`splitbrain replay {shlex.quote(str(finding.replay))} --on sim --search` "
-                "looks for it in simulation."
-            )
+        try:
+            if finding.is_simulated:
+                replay = shrink_finding(store, finding, seconds or DEFAULT_SHRINK_SECONDS)
+                emit(report.render_shrunk(finding, replay))
+            elif names or plans < MAX_REAL_SHRINKS:
+                plans += _shrink_plan(finding, seconds, is_named=bool(names))
+        except UsageError as error:
+            if names:
+                raise
+            click.echo(f"{finding.id}: {error}", err=True)  # it may have been fixed
+
+
+def _shrink_plan(finding: Finding, seconds: float | None, *, is_named: bool) -> bool:
+    """Shrink the plan of a real finding, if that is due; return whether it was."""
+    from ..backends.capabilities import FOREIGN, can  # noqa: PLC0415  a list of findings needs none of these
+    from ..judging.signatures import read_shrunk  # noqa: PLC0415  as above
+    from ..spec.record import read_record  # noqa: PLC0415  as above
+    from ..spec.resolve import resolve  # noqa: PLC0415  as above
+    from .shrink import how_to_shrink  # noqa: PLC0415  as above
+    from .shrink_real import shrink_real  # noqa: PLC0415  as above
+
+    run = RunDirectory(finding.replay)
+    spec = read_record(run).spec
+    if not is_named and (spec.endpoints or UNDER in finding.id or finding.kind in read_shrunk(run)):
+        return False
+    if spec.plan.trials or not can(resolve(spec).system, FOREIGN):
+        if is_named:
+            raise UsageError(f"{finding.id} was seen on real processes only; {how_to_shrink(run)}")
+        return False
+    emit(f"{finding.id}: {finding.sentence}")
+    options = {"seconds": seconds or REAL_SHRINK_SECONDS, "kind": finding.kind, "runs": None, "output": None}
+    shrink_real(run, options, json_output=False)
+    return True
+
+
+def _check_platform(verb: str) -> None:
+    if not hasattr(os, "fork"):
+        raise needs_linux(f"`splitbrain findings {verb}`")
 
 
 @findings.command()
@@ -190,6 +261,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     Exit 1: one that needs attention fails. 2: none fails, but one could not be shown to be gone. 0: all are
     gone, or expected.
     """
+    _check_platform("replay")
     from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding  # noqa: PLC0415  it simulates
 
     with open_findings(store) as (_, found):
@@ -238,9 +310,17 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
     return output
 
 
-def _mark(store: Path, finding: Finding, **marks: Any) -> None:
+def _mark(store: Path, name: str, **marks: Any) -> None:
+    finding = _find(store, name)
     change_remark(store, finding.id, **marks)
     _show(store, finding.id)
+
+
+def _mark_in_repository(store: Path, name: str, **marks: Any) -> None:
+    """A whole ID, as a job's log prints it, needs no store."""
+    finding, file = current_id(name) if WHOLE_ID.fullmatch(name) else _find(store, name).id, repository_file()
+    change_remark_in(file, finding, **marks)
+    emit(f"{finding} is marked in {os.path.relpath(file)}. Commit that file.")
 
 
 def _show(store: Path, name: str) -> None:

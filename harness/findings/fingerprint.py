@@ -29,6 +29,8 @@ from hashlib import sha256
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
+from ..compat.findings import current_id
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
@@ -75,7 +77,16 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
     if needs is not None:
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
         name += f"{UNDER}{faults}" if needs else "-no-faults"
-    return Fingerprint(name, kind, signature["shape"], sentence)
+    return Fingerprint(current_id(name), kind, grouped_shape(kind, signature["shape"]), sentence)
+
+
+def grouped_shape(kind: str, shape: str) -> str:
+    """Return the shape by which a signature is grouped. Whether a stale read finds nothing is chance."""
+    return (
+        shape.removesuffix(" nothing")
+        if kind == "LIN" and shape in ("read nothing", "get nothing")
+        else shape
+    )
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:

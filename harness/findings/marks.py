@@ -18,6 +18,10 @@
     [raft-lc-3f9a2c-2]              # two causes, one shape
     runs = ["raft/2026-12-24T02-03-04-7"]
 
+The store of a CI job lives in a cache that nobody can edit. So the file `splitbrain-findings.toml`, in the
+current folder or above it in its checkout, may have marks too. Whether a finding is known or fixed is taken
+from there first.
+
 Everything else about a finding is derived from its runs.
 """
 
@@ -25,7 +29,8 @@ from __future__ import annotations
 
 import datetime as dt
 import tomllib
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from msgspec import Struct, to_builtins
 from msgspec.structs import asdict, replace
@@ -33,13 +38,12 @@ from msgspec.structs import asdict, replace
 from ..compat.findings import current_id
 from ..compat.versions import version_of
 from ..errors import UsageError, writing
+from ..support.checkouts import checkout_of
 from ..support.typed_json import from_json
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 VERSION = 1
 REMARKS = "findings.toml"
+IN_REPOSITORY = "splitbrain-findings.toml"
 
 
 class Remark(
@@ -57,15 +61,31 @@ class Remark(
     """Runs that are this finding, whatever they look like; paths within the store."""
 
 
+def repository_file() -> Path:
+    """Return the file with the marks of the current checkout. A new one belongs at its top."""
+    here = Path.cwd()
+    top = checkout_of(here) or here
+    files = (folder / IN_REPOSITORY for folder in (here, *here.parents) if folder.is_relative_to(top))
+    return next(filter(Path.is_file, files), top / IN_REPOSITORY)
+
+
 def read_remarks(store: Path) -> dict[str, Remark]:
-    """Return the marks, by finding.
+    """Return the marks of a store and of the current checkout, by finding.
 
     Raises:
         UsageError: the file can't be read, or says what can't be understood; the sentence tells where.
     """
-    path = store / REMARKS
+    remarks = _read(store / REMARKS)
+    for name, shared in _read(repository_file()).items():
+        own = remarks.get(name, shared)
+        state = shared if shared.known_until or shared.fixed_by else own
+        remarks[name] = replace(state, same_as=shared.same_as or own.same_as, runs=own.runs)
+    return _by_current_id(remarks)
+
+
+def _read(path: Path) -> dict[str, Remark]:
     try:
-        document = tomllib.loads(path.read_text(encoding="utf-8"))
+        document = tomllib.loads(path.read_text(encoding="utf-8-sig"))
     except FileNotFoundError:
         return {}
     except (OSError, ValueError) as error:
@@ -110,13 +130,17 @@ def change_remark(store: Path, finding: str, **said: Any) -> None:
     Raises:
         UsageError: the file can't be read or written.
     """
+    change_remark_in(store / REMARKS, finding, **said)
+
+
+def change_remark_in(path: Path, finding: str, **said: Any) -> None:
+    """Set marks on a finding in a file, as `change_remark` does."""
     import tomlkit  # noqa: PLC0415  only for changes
 
-    marked = read_remarks(store).get(finding, Remark())
-    path = store / REMARKS
+    marked = _read(path).get(finding, Remark())
     with writing(path):
         document = tomlkit.parse(
-            path.read_text(encoding="utf-8") if path.exists() else f"version = {VERSION}\n"
+            path.read_text(encoding="utf-8-sig") if path.exists() else f"version = {VERSION}\n"
         )
         for old in [each for each in document if current_id(each) == finding != each]:
             del document[old]

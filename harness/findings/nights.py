@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec import DecodeError, Struct
 from msgspec.json import Decoder, encode
+from msgspec.structs import replace
 
+from ..compat.findings import current_id
 from ..errors import writing
 
 if TYPE_CHECKING:
@@ -68,6 +70,8 @@ def read_nights(store: Path) -> list[Night]:
         for line in lines:
             with suppress(DecodeError):  # a damaged line costs one night of one finding
                 night = _LINE.decode(line)
+                showed = tuple(dict.fromkeys(map(current_id, night.showed)))
+                night = replace(night, finding=current_id(night.finding), showed=showed)
                 nights[night.finding, night.campaign or night.started] = night
     return sorted(nights.values(), key=lambda night: night.started)
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ..findings.crashes import cause_of
-from ..findings.fingerprint import SIGNATURE, blamed_in, nearest
+from ..findings.fingerprint import SIGNATURE, blamed_in, grouped_shape, nearest
 from ..support.log_lines import kind_of
 from .context import injection_times
 
@@ -46,11 +46,12 @@ def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]
     first = nearest(violations)
     signatures = [other["evidence"].get(SIGNATURE) for other in violations if other["kind"] == first["kind"]]
     shapes = [signature["shape"] for signature in signatures if signature]
-    if not shapes or shapes[0] not in known:
+    if not shapes or grouped_shape(first["kind"], shapes[0]) not in known:
         return None
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
     blamed = {"", *map(blamed_in, known)}
-    return min((shape for shape in shapes if blamed_in(shape) not in blamed), key=len, default=None)
+    new = (shape for shape in shapes if blamed_in(grouped_shape(first["kind"], shape)) not in blamed)
+    return min(new, key=len, default=None)
 
 
 def signed(

@@ -95,7 +95,8 @@ def commands_of(service, text):
     job = yaml.safe_load(text)
     if service == "gitlab":
         return job["splitbrain"]["script"]
-    return [line for step in job["jobs"]["splitbrain"]["steps"] for line in step.get("run", "").splitlines()]
+    lines = (line for step in job["jobs"]["splitbrain"]["steps"] for line in step.get("run", "").splitlines())
+    return [line for line in lines if not line.startswith("git config ")]
 
 
 def calls_of(commands):
@@ -119,7 +120,25 @@ def calls_of(commands):
 def test_only_a_system_that_can_be_simulated_is_explored(written, service, system):
     commands = commands_of(service, written(service, system).out)
     assert any(each.startswith(f"splitbrain run {system} ") for each in commands)
-    assert any("splitbrain explore" in each for each in commands) == (system == "kv")
+    assert any("splitbrain explore" in each and "--keep-going" not in each for each in commands) == (
+        system == "kv"
+    )
+
+
+@pytest.mark.parametrize("service", ["github", "gitlab"])
+def test_only_a_night_searches_a_server_and_with_the_options_that_fit(written, service):
+    text = written(
+        service, "./db.py:Db", "--night", "2h", "--", "--nodes", "5", "--rate=9", "--faults", "kill"
+    ).out
+    (search,) = (each for each in commands_of(service, text) if " explore " in each)
+    (call,) = calls_of(["CI_PIPELINE_SOURCE=schedule", search])
+    assert call[3:6] + call[-2:] == ["--time", "7200", "--keep-going", "--nodes=5", "--faults=kill"]
+    if service == "gitlab":
+        assert calls_of(["CI_PIPELINE_SOURCE=push", search]) == []
+    else:
+        job = yaml.safe_load(text)["jobs"]["splitbrain"]
+        assert "schedule" in next(step["if"] for step in job["steps"] if step.get("run") == search)
+        assert (job["timeout-minutes"] > 120, "safe.directory" in text) == (True, True)
 
 
 @pytest.mark.parametrize("service", ["github", "gitlab", "container"])
@@ -145,7 +164,7 @@ def test_a_program_gets_its_interpreter_or_is_built(written):
     text, warnings = written("gitlab", "./binary", "--setup", "make: #1", "--", "--workload", "broadcast")
     commands = commands_of("gitlab", text)
     assert (commands[1], warnings) == ("make: #1", "")
-    assert commands[3].endswith(" --workload broadcast || code=$?")
+    assert " --workload broadcast || " in commands[3]
 
 
 def test_a_run_that_would_be_refused_is_told_now(written):
@@ -163,7 +182,7 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    assert not re.search(r"\$\{\{|\$\[\[", re.sub(r"\$\{\{ (!cancelled|github\.).*? \}\}", "", text))
+    assert not re.search(r"\$\{\{|\$\[\[", re.sub(r"\$\{\{ (!cancelled|always|github\.).*? \}\}", "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
 
@@ -294,7 +313,10 @@ def test_each_of_several_systems_is_run_and_searched_with_the_options(written, s
     text = written(service, "raft", "kv", "./script", "--", "--rate", "5").out
     calls = [call for call in calls_of(commands_of(service, text)[1:]) if call[1] in ("run", "explore")]
     tested = [("run", "raft"), ("explore", "raft"), ("run", "kv"), ("explore", "kv"), ("run", "./script")]
-    assert [tuple(call[1:3]) for call in calls] == tested
+    at_night = [("explore", "./script")] * (
+        service == "github"
+    )  # which has the condition outside the command
+    assert [tuple(call[1:3]) for call in calls] == tested + at_night
     assert all(call[-4:] == ["--seed", "0", "--rate", "5"] for call in calls if call[1] == "run")
 
 
@@ -303,7 +325,7 @@ def test_words_that_a_job_could_not_run_are_refused_and_a_program_keeps_its_argu
     for words in (["raft", "paxxos"], ["raft", "--", "paxos"], ["raft", "night.toml"]):
         assert main(["ci", *INSTALL, "github", *words]) == 64
     capsys.readouterr()
-    assert '"${SEED:-0}" set\n' in written("github", "./script", "set").out
+    assert '"${SEED:-0}" set || ' in written("github", "./script", "set").out
 
 
 @pytest.mark.needs("actionlint")

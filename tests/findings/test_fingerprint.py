@@ -1,6 +1,7 @@
 from copy import deepcopy
 
-from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.compat.findings import current_id
+from splitbrain.findings.fingerprint import fingerprint, fingerprints
 
 STALE_READ = {
     "kind": "LIN",
@@ -91,3 +92,13 @@ def test_how_many_more_notes_of_a_kind_are_cited_makes_no_other_finding():
         return fingerprint("raft", [{"kind": "LC", "evidence": {"notes": notes}}]).id
 
     assert citing(1) != citing(2) == citing(13)
+
+
+def test_a_stale_read_is_one_finding_whether_it_found_something_and_both_old_ids_lead_there():
+    violations = [deepcopy(STALE_READ) for _ in range(2)]
+    for violation, shape in zip(violations, ("read nothing", "read"), strict=True):
+        violation["evidence"]["signature"] = {"shape": shape, "seen": 1}
+    (found,) = fingerprints("trio", violations)
+    symptom = fingerprint("trio", [STALE_READ]).id
+    assert found.id == current_id(f"{symptom}-1df2") == current_id(f"{symptom}-ef40")
+    assert current_id(f"{symptom}-1df2-under-kill") == f"{found.id}-under-kill"

@@ -14,6 +14,7 @@ import yaml
 from .desk import Desk
 
 GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
+IN_PYTHON = {"&&": "and", "||": "or", "!cancelled()": "true", "always()": "true", "github.": ""}
 
 
 @dataclass
@@ -63,7 +64,7 @@ class Service:
         (added := desk.folder.with_name("variables")).touch()
         for step in job["steps"]:
             condition, given = step.get("if", "true"), step.get("with", {})
-            if not (is_green or "cancelled()" in condition) or not self._value(
+            if not (is_green or "cancelled()" in condition or "always()" in condition) or not self._value(
                 condition.strip("${} "), event
             ):
                 continue
@@ -88,7 +89,7 @@ class Service:
         return before + "".join(f"{self._value(expression, event)}{after}" for expression, after in parts)
 
     def _value(self, expression, event):
-        for theirs, ours in {"&&": "and", "||": "or", "!cancelled()": "true", "github.": ""}.items():
+        for theirs, ours in IN_PYTHON.items():
             expression = expression.replace(theirs, ours)
         names = {"event_name": event, "run_id": 9000 + self.jobs, "run_number": self.jobs, "run_attempt": 1}
         return eval(expression.strip(), {"format": str.format, "true": True, **names})
@@ -106,7 +107,7 @@ class Service:
         )
         (path,) = cache["paths"]
         self._restore(key, desk.folder / path)
-        done = desk.shell("\n".join(job["script"][1:]), **variables)
+        done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **variables)
         if policy != "pull" and (cache["when"] == "always" or not done.returncode):
             self._save(key, desk.folder / path)
         artifacts = job["artifacts"]

@@ -1,0 +1,51 @@
+"""Marks in the repository, and the jobs that known findings don't fail."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from splitbrain.findings.catalog import findings_of_store
+from splitbrain.main import main
+
+VOLATILE = f"{Path(__file__).parents[2]}/docs/examples/volatile.py:Volatile"
+STORE = Path("store")
+
+
+@pytest.fixture(scope="module")
+def stored(tmp_path_factory):
+    store = tmp_path_factory.mktemp("store")
+    words = ["--on=sim", "--faults=kill", "--time-limit=8", "--rate=20", "--seed=1", f"--store={store}"]
+    assert main(["run", VOLATILE, *words]) == 1
+    return store
+
+
+@pytest.fixture
+def finding(stored, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    shutil.copytree(stored, STORE, symlinks=True)
+    return findings_of_store(STORE)[0].id
+
+
+def excuse(code, since="1h"):
+    return main(["findings", "excuse", str(code), "--since", since])
+
+
+def test_a_desk_without_the_store_marks_a_finding_for_all_of_its_checkout(finding, monkeypatch, tmp_path):
+    Path(".git").mkdir()
+    Path("src").mkdir()
+    monkeypatch.chdir("src")
+    assert main(["findings", "known", finding, "--until=2999-01-01", "--in-repo"]) == 0
+    assert (tmp_path / "splitbrain-findings.toml").is_file()
+    assert findings_of_store(tmp_path / STORE)[0].state == "known"
+    assert main(["findings", "fixed", finding, "--by=4fe1c22", "--in-repo"]) == 0
+    assert main(["findings", "known", finding, "--until=2999-01-01", "--store=../store"]) == 0
+    assert findings_of_store(tmp_path / STORE)[0].state == "fixed"
+
+
+def test_only_a_test_that_failed_for_known_findings_is_excused(finding):
+    assert excuse(1) == 1
+    main(["findings", "known", finding, "--until=2999-01-01", "--in-repo"])
+    assert [excuse(1), excuse(2), excuse(70), excuse(1, since="2999-01-01")] == [0, 2, 70, 1]
+    main(["findings", "known", finding, "--until=2000-01-01", "--in-repo"])
+    assert excuse(1) == 1
