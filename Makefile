@@ -25,10 +25,11 @@ COMMIT ?= $(shell git rev-parse --short=7 HEAD)
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo test test-all test-push lint nightly mutants bench matrix rates release site clean help
+.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
+	@echo "make demo-ssh as root: make three SSH hosts of this machine, test four systems on them, and remove them"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
 	@echo "make test-all the slow ones too"
 	@echo "make test-push  what a push runs: the quick tests, those marked every_push, and a sample of the slow ones"
@@ -69,6 +70,9 @@ demo: $(VENV)/linked
 	@echo
 	@echo "Now the same Raft with one rule removed (a leader answers reads without confirming that it still leads):"
 	$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
+
+demo-ssh: $(VENV)/linked
+	@$(BIN)/python tests/hosts/demo.py
 
 # Otherwise each worker compiles all tests, and all that they import, at the same time.
 $(VENV)/compiled: $(VENV)/installed

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from contextlib import nullcontext
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -96,7 +97,7 @@ def execute_run(
             if not (left_out and fewer.spec.plan.faults):
                 raise
             say(left_out_in_words(left_out, error.why))
-            say(describe(prepared := fewer))
+            say(describe(prepared := replace(fewer, leave_running=prepared.leave_running)))
 
 
 def _execute(

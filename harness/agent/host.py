@@ -9,7 +9,7 @@
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
 it expires, the guard kills all processes, undoes every fault and removes every file of the run
 (`leftovers.py`). The same happens when the run ends in any other way. After a `close` or a failed
-start, the nodes' notes and logs are sent first:
+start, the nodes' notes and logs are sent first, and then any data (`node_data.py`):
 
     {"file": {name, data}} ...    in pieces, zlib in base64       {"closed": {}}    nothing is left
 """
@@ -20,7 +20,6 @@ import base64
 import socket
 import sys
 import time
-import zlib
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -31,16 +30,15 @@ from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
 from .network.host_links import EVERYWHERE
+from .node_data import compressed, data_files
 from .supervisor import Supervisor, raise_open_file_limit
 from .time_limits import LEASES_TO_DEPLOY, stretched
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
 LEASE_SECONDS = 10.0
 """Seconds that a run continues without a renewal from its controller."""
-CHUNK_BYTES = 1 << 20
-"""Bytes of a file that are sent at a time."""
 TRANSFER_TIMEOUT_SECONDS = 10.0
 """Seconds after which a stalled file transfer is abandoned."""
 COLLECTED_FILES = ("notes.jsonl", "node.log")
@@ -128,14 +126,21 @@ class HostAgent(Supervisor):
                 logs = {name: node.directory / name for name in COLLECTED_FILES}
                 for name, path in (logs | node.left_behind()).items():
                     with suppress(FileNotFoundError, PermissionError):
-                        self._send(f"{node.name}/{name}", path)
+                        self._send(f"{node.name}/{name}", compressed(path) if path.stat().st_size else ())
+            if self._in_order and self._site is not None and self._site.config.get("sends_data"):
+                self._send_data()
 
-    def _send(self, name: str, path: Path) -> None:
-        with path.open("rb") as file:
-            while piece := file.read(CHUNK_BYTES):
-                data = base64.b64encode(zlib.compress(piece, 1)).decode()
-                self.pipe.write({"file": {"name": name, "data": data}})
-                self.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))
+    def _send_data(self) -> None:
+        for node in self.nodes.values():
+            if "container" not in node.launch:  # its volumes may hold secrets
+                for name, pieces in data_files(node.devices.real_folder):
+                    self._send(f"{node.name}/{name}", pieces)
+
+    def _send(self, name: str, pieces: Iterable[bytes]) -> None:
+        for piece in pieces:
+            self._guard.renew()  # no lease is read meanwhile, and the nodes have ended
+            self.pipe.write({"file": {"name": name, "data": base64.b64encode(piece).decode()}})
+            self.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))
 
 
 def identity(folder: Path) -> tuple[str, str]:

@@ -120,7 +120,7 @@ TOPICS = {
             "etcd --faults partition,kill --seed 7",
         ),
         _IDLE_TIME,
-        Topic("Checks", "--promise --require --fail-fast", 'raft --require "p99<=50ms"'),
+        Topic("Checks", "--promise --require --fail-fast --leave-running", 'raft --require "p99<=50ms"'),
         Topic("Output", "--store --verbose --json", "raft --store /tmp/runs --json"),
     ),
     "explore": (
@@ -148,8 +148,8 @@ TOPICS = {
     ),
     "replay": (
         Topic(
-            "A replay file with other code",
-            "--bug --without-bug --revision --system --time",
+            "With other code",
+            "--bug --without-bug --revision --build --system --time",
             "shrunk-LIN.json --revision v1.0",
         ),
         Topic("A run that skipped idle time", "--true-time", "store/celery/latest --true-time"),

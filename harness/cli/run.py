@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..errors import UsageError
 from .help import OptionsByTopic
 from .options import (
     completing,
@@ -36,6 +37,9 @@ if TYPE_CHECKING:
 @all_run_flags
 @hosts_option
 @click.option("--fail-fast", is_flag=True, help="Check during the run, and stop at the first violation.")
+@click.option(
+    "--leave-running", is_flag=True, help="Keep the nodes up after the run, for a look at them, until Ctrl-C."
+)
 @store_option
 @verbose_option
 @json_option
@@ -47,6 +51,7 @@ def run(
     listed: Path | None,
     fail_fast: bool,
     json_output: bool,
+    leave_running: bool = False,
     **options: Any,
 ) -> int:
     """Deploy SYSTEM, inject faults while clients use it, and check its guarantees.
@@ -65,12 +70,19 @@ def run(
 
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
+    from dataclasses import replace  # noqa: PLC0415  keeps --help fast
+
+    from ..backends.capabilities import is_simulated  # noqa: PLC0415  keeps --help fast
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
     from ..spec.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
     prepared = prepare(RunOptions(**options, hosts=find_hosts(hosts, listed)))
+    if leave_running:
+        if is_simulated(prepared.spec.on) or prepared.spec.endpoints:
+            raise UsageError("--leave-running is for real nodes that splitbrain starts; leave it out.")
+        prepared = replace(prepared, leave_running=lambda text: click.echo(f"\n{text}", err=True))
     return show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0].exit_code
 
 
@@ -95,9 +107,11 @@ def show_run(
     from ..backends.netns.network import become_root  # noqa: PLC0415  as above
     from ..report.progress import LiveLine  # noqa: PLC0415  keeps --help fast
     from ..report.verdict import render_verdict  # noqa: PLC0415  as above
+    from .which_code import say_if_no_revision  # noqa: PLC0415  as above
 
     become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
     click.echo(describe(prepared), err=True)
+    say_if_no_revision(prepared.resolved.system)
     plan = prepared.spec.plan
     duration = plan.duration + plan.recovery
 

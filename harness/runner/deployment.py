@@ -163,6 +163,7 @@ def cluster_for(
         from ..backends.hosts.user_code import user_code  # noqa: PLC0415  as above
 
         placement.user_code = user_code(resolved.classes, source.files_of_hosts(setup))
+        setup = setup._replace(config={**setup.config, "sends_data": True})
     else:  # agents on this machine save large files where they belong, instead of sending them
         setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
     return ProcessCluster(

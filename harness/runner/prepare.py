@@ -54,7 +54,7 @@ from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 DEFAULT_TIME_LIMIT = 30.0
 """The default duration of the fault phase, in seconds."""
@@ -83,6 +83,8 @@ class Prepared:
     """The run or replay file that it is a replay of."""
     with_default_faults: RunOptions | None = None
     """Its options with its seed, if they left the faults open. It can then be prepared with fewer."""
+    leave_running: Callable[[str], object] | None = None
+    """If the cluster is to stay up after the run, what tells the user about it (`inspection.py`)."""
 
 
 def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:

@@ -48,9 +48,10 @@ from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
 from .deployment import cluster_for
 from .fact_recorder import FactRecorder
+from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .real_phases import RealRun
-from .saved_folders import keep_what_matters, write_starts
+from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -89,6 +90,8 @@ def execute(
     finish(directory, record, outcome)
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
+    if prepared.spec.hosts and verdict.valid is True:
+        drop_fetched_data(directory)
     for check in verdict.checks:
         if check.cause == Cause.NEVER_CAME_UP and not verdict.violations:
             raise UsageError(f"{check.reason} Nothing was tested; the nodes' logs are in {directory.nodes}.")
@@ -197,6 +200,14 @@ def _perform(
         ending = run.drive()
         course, stopped = phases.course(), found()
         nodes = deepcopy(tuple(backend.records.values()))  # before the tear-down ends them
+        if prepared.leave_running is not None and not interrupted():
+            hold(
+                backend,
+                spec,
+                say=prepared.leave_running,
+                interrupted=interrupted,
+                violation=lambda: live_check().violation(),
+            )
     except OSError as error:
         if error.errno in NO_ROOM:
             raise UndecidedError(

@@ -3,7 +3,7 @@
     nodes/N/start.json        its command, environment, files and folders
     nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)
 
-A valid run keeps neither.
+A valid run keeps neither, nor the data that came from remote hosts (`agent/node_data.py`).
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import shutil
 from typing import TYPE_CHECKING, Any
 
 from ..agent.disk.struck_folders import STRUCK
+from ..agent.node_data import DATA, LEFT_OUT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -70,3 +71,10 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
             archive.unlink()
     for start in directory.nodes.glob(f"*/{START}") if verdict.valid is not False else ():
         start.unlink()
+
+
+def drop_fetched_data(directory: RunDirectory) -> None:
+    """Delete the nodes' data that came from remote hosts."""
+    for node in directory.nodes.glob("*/"):
+        shutil.rmtree(node / DATA, ignore_errors=True)
+        (node / LEFT_OUT).unlink(missing_ok=True)

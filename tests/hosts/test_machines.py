@@ -2,9 +2,12 @@
 
 import json
 import os
+import re
 import shutil
+import socket
 import subprocess
 import sys
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
@@ -244,3 +247,27 @@ def test_a_login_that_may_only_use_tc_gets_slow_links_and_a_slow_disk(emulated_m
     plan = runs.plan(slow, {"fault": "slow-disk", "target": "all"}, lasts=15)
     runs.verdict("raft", "--nodes=3", "--rate=5", plan, *emulated_machines.options("admin"))
     assert runs.effects() == {"slow": True, "slow-disk": True}
+
+
+def test_a_cluster_is_left_running_until_it_is_ended_and_a_failed_run_keeps_its_data(machines, runs):
+    words = ["run", "kv", "--bug=ack-before-sync", "--seed=1", "--leave-running", *machines.options("root")]
+    command = [sys.executable, "-m", "splitbrain", *words]
+    with subprocess.Popen(command, cwd=runs.folder, stderr=subprocess.PIPE, text=True) as process:
+        told = "".join(takewhile(lambda line: f"kill {process.pid}" not in line, process.stderr))
+        address, port = re.search(r"n1 on root@h1 listens at (\S+):(\d+)", told).groups()
+        socket.create_connection((address, int(port))).close()
+        process.terminate()
+        process.communicate()
+    assert process.returncode == 1
+    assert any(file.stat().st_size for file in runs.folder.glob("store/kv/latest/nodes/n1/data/*"))
+    assert not any(machines.folder.glob("h*/var/tmp/*/splitbrain-run-*"))
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(900)
+@pytest.mark.needs("sshd", "ip", "nft")
+def test_the_demo_works_and_leaves_only_its_runs(tmp_path):
+    command, environment = [sys.executable, TESTS / "hosts/demo.py"], {**os.environ, "TMPDIR": str(tmp_path)}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert [each.name for each in tmp_path.iterdir()] == ["store"]

@@ -34,7 +34,7 @@ STEP_SECONDS = 30.0
 A step takes about a second, or twenty if all hosts are one busy machine.
 """
 CLOSE_SECONDS = 15.0
-"""The timeout for hosts to send their nodes' files and clean up."""
+"""The timeout for hosts to send the next piece of their nodes' files, or to clean up."""
 RENEW = SECOND
 """How often leases are renewed, in nanoseconds."""
 HOST_TIMEOUT_NS = 10 * SECOND
@@ -66,7 +66,7 @@ class Hosts(Placement):
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         self._deploying: set[str] = set()
-        self._renewed = 0
+        self._renewed = self._last_file = 0
         self._last_stall = (0, 0)
         """When the renewals were last held up for too long, and for how long."""
         self._measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
@@ -118,8 +118,8 @@ class Hosts(Placement):
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
             pipe.write({"close": {}})
-        deadline = clock() + round(stretched(CLOSE_SECONDS) * SECOND)
-        while self.agents and clock() < deadline:
+        self._last_file = clock()
+        while self.agents and clock() < self._last_file + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
         if self._logins is not None:
             self._logins.close()
@@ -192,8 +192,12 @@ class Hosts(Placement):
         if node in self.homes and parts and not {"", ".."}.intersection(parts):
             target = self.cluster.directory / name
             target.parent.mkdir(parents=True, exist_ok=True)
+            piece, self._last_file = zlib.decompress(base64.b64decode(data)), self.cluster.clock()
             with target.open("ab") as out:
-                out.write(zlib.decompress(base64.b64decode(data)))
+                if piece.strip(b"\0"):
+                    out.write(piece)
+                else:  # a hole takes no room
+                    out.truncate(out.tell() + len(piece))
 
     def _ended(self, host: str, why: str = "") -> None:
         """Record that a host is gone, so its pending orders will get no answer."""
