@@ -48,7 +48,7 @@ from .remarks.final_reads import unless_one_node_was_read
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
-from .remarks.not_tested import coverage_of_faults, exposure, leader_changes
+from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
@@ -167,7 +167,7 @@ def judge(
         # A search makes many dense runs, and this would be a third of their cost.
         sensitivity=None if spec.plan.dense else _sensitivity(history, resolved, results, spec.seed),
         coverage={"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
-        | coverage_of_faults(judgement.facts, ())
+        | coverage_of_faults(judgement.facts, unsent_values(spec))
         | {"exposure": exposure(judgement.facts), "leader_changes": leader_changes(facts, recorded.notes)}
         | ({"crash_points": points} if points else {})
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),

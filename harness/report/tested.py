@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 FEW_WRITES = 0.5
 """A pass says so if less than this share of the writes came in time for a fault to lose them."""
 MAX_FAULTS_LISTED = 100
+EXAMPLES_OF_VALUES = 2
 
 
 def exposure_in_words(exposure: Mapping[str, int]) -> str:
@@ -38,7 +39,8 @@ def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
         by_roles[listed(roles, "or")].append(fault)
     clauses += [f"{listed(names, 'or')} on any {roles}" for roles, names in by_roles.items()]
     if values := not_tested.get("values"):
-        clauses.append(f"values that `takes` doesn't declare ({', '.join(values)})")
+        examples = f"such as {listed(values[:EXAMPLES_OF_VALUES])}"
+        clauses.append(f"unusual values, {examples}, that are not declared in `takes`")
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
 
 

@@ -6,10 +6,11 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.workloads.sets import LOST, MISSING
 from splitbrain.judging.remarks.final_reads import unless_one_node_was_read
-from splitbrain.judging.remarks.not_tested import coverage_of_faults, exposure, leader_changes
+from splitbrain.judging.remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.report.tested import exposure_in_words, not_tested_in_words
+from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.promise import NodeNote
 from splitbrain.systems.system import NotePattern
 
@@ -24,10 +25,12 @@ def failed(story):
 
 
 def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
-    coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), ["text"])
+    spec = prepare(RunOptions("kv", workload_options=("takes=int64,empty",))).spec
+    coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), unsent_values(spec))
     assert coverage["hit"] == {"kill": ["n"]}
     assert not_tested_in_words(coverage["not_tested"]) == (
-        "Not tested: the fault wiped-disk; kill on any w; values that `takes` doesn't declare (text)."
+        "Not tested: the fault wiped-disk; kill on any w; unusual values, such as negative and unicode, "
+        "that are not declared in `takes`."
     )
 
 

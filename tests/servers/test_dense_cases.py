@@ -43,6 +43,17 @@ def test_dense_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
     assert max(each.parameters.get("lateness", 0) for each in faults) > 1
 
 
+def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixed():
+    def keys(*fixed):
+        space = open_space(RunOptions("kv", on="local", workload_options=fixed))
+        cases = DenseCases(space)
+        options = (replace(cases.case(seed, 60).options(space), faults=()) for seed in range(10))
+        return {prepare(each).spec.workload_options.get("keys") for each in options}
+
+    assert len(keys()) > 1
+    assert keys("keys=7") == {7}
+
+
 def test_only_a_calm_case_has_to_serve(paxos, dense):
     calm = [case for case in dense if not case.plan(paxos).safety_only]
     assert len(calm) == len(dense) // 4

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
+from ...workloads.values import KINDS
 from ..rules.attempts import WRITES
 from ..rules.hits import effective_faults, members_at_work
 
@@ -18,12 +19,13 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.promise import NodeNote
 
+    from ...spec.run_spec import RunSpec
     from ..rules.facts import Facts
 
 SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.name}
 
 
-def coverage_of_faults(facts: Facts, unsent_values: Sequence[str]) -> dict[str, Any]:
+def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
     """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
     system, roles = facts.system, {member.name: member.role for member in members_at_work(facts)}
     hit: dict[str, set[str]] = defaultdict(set)
@@ -48,9 +50,14 @@ def coverage_of_faults(facts: Facts, unsent_values: Sequence[str]) -> dict[str, 
         "not_tested": {
             "faults": unused,
             "roles": dict(sorted(spared.items())),
-            "values": list(unsent_values),
+            "values": list(unsent),
         },
     }
+
+
+def unsent_values(spec: RunSpec) -> list[str]:
+    """Return the kinds of unusual values that a run's system has not declared in `takes`."""
+    return [kind for kind in KINDS if kind not in spec.mix.takes] if spec.mix else []
 
 
 def _needs_peers(fault: str) -> bool:

@@ -69,7 +69,14 @@ class DenseCases:
 
     def __init__(self, space: Space) -> None:
         fixed, self._faults = space.fixed, {**space.weather, **space.faults}
-        limits = Limits(fixed.nodes, fixed.workload, tuple(self._faults), fixed.promises, fixed.settings)
+        limits = Limits(
+            fixed.nodes,
+            fixed.workload,
+            tuple(self._faults),
+            fixed.promises,
+            fixed.settings,
+            fixed.workload_options,
+        )
         self._simulated = surveyed(fixed.system, (), limits)
         # A seeded bug brings the settings under which its own plan works. A search doesn't know them.
         usual = space.usual[space.workloads[0]].spec
