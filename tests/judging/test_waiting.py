@@ -63,6 +63,15 @@ def test_a_node_that_was_not_asked_yet_is_waited_for_but_not_for_ever():
     assert [after(BEFORE, asked("n1 n2 n3", 6, end, functions="read")) for end in (19, 20)] == [WAIT, GO_ON]
 
 
+def test_a_former_leader_that_its_clients_have_left_is_not_waited_for():
+    def step(protocol, until):
+        nodes = [node(name, protocol=protocol) for name in ("n1", "n2", "n3")]
+        story = facts(asked("n2", 0, 5), asked("n1 n3", 6, until), changed=nodes)
+        return waiting.after_faults(story, ns(6), stay_up=0)
+
+    assert [step("steps", 7), step("steps", 9), step("own", 9)] == [Next.WAIT, Next.GO_ON, Next.WAIT]
+
+
 def test_a_write_that_has_never_succeeded_gets_the_time_of_a_recovery():
     def reads_only(end):
         return after(asked("n1", 0, end, functions="read"), asked("n1", 0, end, "info", "write"))

@@ -42,6 +42,8 @@ MIN_WINDOW = SECOND // 4
 
 SETTLE = 2 * SECOND
 """The time in which a process fails on a wrong import or setting, or finishes an exit that it has begun."""
+ATTEMPTS_FOR_A_TURN = 6
+"""With so many attempts for each node, clients that choose at random miss a node once in 400 times."""
 MAX_STAY_UP = 10 * SECOND
 """A node has to stay up for the system's `recovery`, but for no longer than Docker asks of a container."""
 OUTLIVE_FACTOR = 2

@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
 
+from ...backends.lives import STEPS_PROTOCOL
 from ...verdict import Cause
 from .exits import judge_exits, judge_staying_up
 from .keys import judge_keys
 from .objections import Doubt, Objection
 from .rates import rise_since_last_fault
 from .service import judge_service, most_at_once, objection_to, outages, owes_service, running_tracks
-from .thresholds import SETTLE, WAIT_FACTOR
+from .thresholds import ATTEMPTS_FOR_A_TURN, SETTLE, WAIT_FACTOR
 from .workers import idle_workers
 
 if TYPE_CHECKING:
@@ -151,9 +152,17 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
                 # Its clients may hang in other calls. If they don't, the workload seldom does this.
                 is_answering = facts.attempts.by_node[node].first_served(since) is not None
                 patience = facts.patience if is_answering else facts.patience_with(node)
-                if _waited(facts, since) < patience:
+                if _waited(facts, since) < patience and not _was_left(facts, node, since):
                     return True
     return False
+
+
+def _was_left(facts: Facts, node: str, since: int) -> bool:
+    """Return whether the clients of our own nodes have moved on from one, as they do from a former leader."""
+    if node not in facts.nodes or facts.nodes[node].protocol != STEPS_PROTOCOL:
+        return False
+    asked = facts.attempts.all.invoked_during(since, facts.now)
+    return len(asked) >= ATTEMPTS_FOR_A_TURN * len(facts.members) and all(each.node != node for each in asked)
 
 
 # The end of a run.
