@@ -54,6 +54,12 @@ def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixe
     assert keys("keys=7") == {7}
 
 
+def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
+    source = RandomCases(paxos, 0, Progress())
+    plans = [source.next_case(60, may_be_heavy=False).plan(paxos) for _ in range(16)]
+    assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys()
+
+
 def test_only_a_calm_case_has_to_serve(paxos, dense):
     calm = [case for case in dense if not case.plan(paxos).safety_only]
     assert len(calm) == len(dense) // 4

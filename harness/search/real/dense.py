@@ -50,6 +50,8 @@ CALM_PERIOD, CALM_RATE, CALM_CLIENTS = 4, 30.0, 6
 """One case in so many is calm, with at most this many operations a second and clients."""
 SLOW_NETWORK, SLOW_DISK = SECOND // 200, SECOND // 100
 """Processes take about this long by themselves."""
+MAX_ADDED, ADDED_SECONDS = 2, 1.0
+"""A case gets so many faults that its search has yet to test, each for this long."""
 LATENESS = (0.1, 3.0)
 """The range of seconds by which old messages may be late."""
 
@@ -85,8 +87,8 @@ class DenseCases:
             name: value for name, value in space.system.settings.items() if name in usual.settings
         }
 
-    def case(self, seed: int, seconds: float) -> Case:
-        """Return the case of a seed, cut short after some seconds."""
+    def case(self, seed: int, seconds: float, wanted: Sequence[str] = ()) -> Case:
+        """Return the case of a seed, cut short after some seconds, with some of the faults `wanted`."""
         simulated, random = self._simulated, draws(seed, "processes")
         is_chase = has_chase(simulated, seed)
         spec = draw_chase(simulated, seed) if is_chase else draw(simulated, seed)
@@ -97,6 +99,11 @@ class DenseCases:
             for fault in faults
             if fault.instant < duration and self._may_have(fault.fault, seed, len(spec.members))
         ]
+        possible = [name for name in wanted if self._faults[name].minimum_nodes <= len(spec.members)]
+        for name in random.sample(possible, min(len(possible), MAX_ADDED)):
+            at = round(random.uniform(0.1, 0.6) * duration, 3)
+            kept.append(PlannedFault("", name, round(min(ADDED_SECONDS, duration - at), 3), at))
+        kept.sort(key=lambda fault: fault.instant)
         load = Load(
             duration,
             spec.rate,

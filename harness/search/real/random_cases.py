@@ -48,11 +48,14 @@ class RandomCases:
         self._corpus: list[tuple[Case, frozenset[Feature]]] = []
         self._dense = DenseCases(space) if has_dense_cases(space) else None
         self._turns = count()
+        self._untested = list(space.faults)
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case:
         progress, turn = self._progress, next(self._turns)
         if self._dense and turn % EPISODES_PERIOD:
-            return self._dense.case(next(self._generator.seeds), seconds)
+            # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
+            wanted = self._untested if turn > WARM_UP_RUNS else ()
+            return self._dense.case(next(self._generator.seeds), seconds, wanted)
         if _has_weather(self._space, turn) and not self._dense:
             return weather_case(self._space, next(self._generator.seeds), turn // WEATHER_PERIOD, seconds)
         if not turn:
@@ -75,6 +78,9 @@ class RandomCases:
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
         progress, case = self._progress, case_run.case
+        if case_run.result.verdict == "valid":
+            tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}
+            self._untested = [name for name in self._untested if name not in tested]
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict["measurements"].get("throughput")
         if case.seed in progress.undecided and not case.is_dense:
