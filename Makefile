@@ -19,13 +19,16 @@ WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 # More arguments for pytest, such as a folder or --shuffle=1.
 TESTS =
 
+# The pages or folders that `make docs` updates; all by default.
+PAGES =
+
 # It chooses a push's sample of the slow tests.
 COMMIT ?= $(shell git rev-parse --short=7 HEAD)
 
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release site clean help
+.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release docs site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
@@ -37,14 +40,16 @@ help:
 	@echo "make nightly  the long tests, as root: installs their servers, and goes on with a night that was stopped"
 	@echo "make mutants  which small mistakes in the checkers the tests miss: before a release"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
+	@echo "make docs     bring the references and the simulated outputs of the manual up to date"
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
 	@echo "make rates    how often and how soon, twenty tries each: for a night"
 	@echo "make release REV=COMMIT  record a release in tests/releases, which later versions are held to"
 
 $(VENV)/bin/python:
-	$(PYTHON) -c 'import sys; sys.exit("splitbrain needs Python 3.11 or later; name one with make PYTHON=...") if sys.version_info < (3, 11) else None'
-	$(PYTHON) -m venv $(VENV)
+	@$(PYTHON) -c 'import sys; sys.exit("splitbrain needs Python 3.11 or later; name one with make PYTHON=...") if sys.version_info < (3, 11) else None'
+	@echo "Making a virtual environment in $(VENV)."
+	@$(PYTHON) -m venv $(VENV)
 
 # Touched only when the list of files differs from the one that was linked.
 $(VENV)/files: always | $(VENV)/bin/python
@@ -52,24 +57,32 @@ $(VENV)/files: always | $(VENV)/bin/python
 
 # The pip that comes with Python 3.11 takes twice as long to choose versions.
 $(VENV)/pip: | $(VENV)/bin/python
-	$(PIP) 'pip>=25.2'
-	touch $@
+	@$(PIP) 'pip>=25.2'
+	@touch $@
 
 $(VENV)/linked: $(VENV)/files pyproject.toml $(KERNELS) | $(VENV)/pip
-	rm -rf build
-	PYTHONWARNINGS='ignore:Editable installation' $(PIP) --config-settings editable_mode=strict --editable .
-	touch $@
+	@echo "Installing splitbrain into $(VENV), and compiling the inner loops of its checker and its simulator."
+	@test -d $(SPLITBRAIN_BUILD_CACHE) || echo "The first time, this takes a few minutes and prints nothing. Later it compiles only what has changed."
+	@rm -rf build
+	@PYTHONWARNINGS='ignore:Editable installation' $(PIP) --config-settings editable_mode=strict --editable .
+	@touch $@
 
 # The package is there, so pip adds only what these extras name. Tests load every adapter.
 $(VENV)/installed: $(VENV)/linked
-	$(PIP) 'splitbrain[dev,servers]'
-	touch $@
+	@echo "Installing the packages that the tests need."
+	@$(PIP) 'splitbrain[dev,servers]'
+	@touch $@
 
 demo: $(VENV)/linked
+	@echo
+	@echo "First a correct Raft on five local processes, while its nodes are cut off, killed and paused. It should be VALID:"
 	$(BIN)/splitbrain run raft --faults partition,kill,pause --time-limit 10
 	@echo
-	@echo "Now the same Raft with one rule removed (a leader answers reads without confirming that it still leads):"
-	$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
+	@echo "Now the same Raft with one rule removed (a leader answers reads without confirming that it still leads). It should be INVALID:"
+	@echo "$(BIN)/splitbrain run raft --bug unconfirmed-read"
+	@$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
+	@echo
+	@echo "Both went as they should. To go on, run '. $(BIN)/activate', and read docs/tutorial/README.md."
 
 demo-ssh: $(VENV)/linked
 	@$(BIN)/python tests/hosts/demo.py
@@ -116,9 +129,12 @@ rates: $(VENV)/installed
 release: $(VENV)/bin/python
 	$(BIN)/python tests/releases/add.py $(REV)
 
+docs: $(VENV)/installed
+	$(BIN)/python docs/update.py $(PAGES)
+
 site: $(VENV)/linked
 	$(PIP) 'splitbrain[docs]'
-	$(BIN)/sphinx-build -W --keep-going -q -b html docs build/site
+	$(BIN)/sphinx-build -W --keep-going -q -b html -c docs . build/site
 	@echo "open build/site/index.html"
 
 clean:

@@ -1,4 +1,4 @@
-"""Whether real databases give the known results: each row of docs/databases.md, several times.
+"""Whether real databases give the known results: each row of the manual's catalog, several times.
 
     python benchmarks/servers.py [WORD...] [--tries 5] [--results servers.jsonl]
 
@@ -26,8 +26,8 @@ from typing import Any, NamedTuple
 from kept import keep, read
 from machine import machine
 
-PAGE = Path(__file__).parents[1] / "docs" / "databases.md"
-ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|\*\*invalid\*\*: .*?`(.+?)`)", re.MULTILINE)
+PAGE = Path(__file__).parents[1] / "docs/reference/catalog/databases.md"
+ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|invalid: .*?`(.+?)`)", re.MULTILINE)
 SHARE, LONGEST_RUN, LONGEST_START = 0.8, 90, 20
 
 

@@ -1,13 +1,13 @@
 """What an operation costs in each system: messages between nodes, and round trips until the client knows.
 
-    python benchmarks/systems.py [--write docs/systems]
+    python benchmarks/systems.py [--write docs]
 
 Simulated, without faults or chance: each message takes 10 ms and syncs take nothing, so the latency of an
 operation is a number of message delays, and two of them are a round trip. Operations come one after the
 other, each from a client of another node; the client that was served best counts, since it asks the right
 node. What nodes send anyway (heartbeats) is counted apart, in a run without operations.
 
-With --write it draws the space-time diagram of each system's ordinary run, and renews the table in README.md.
+With --write it draws the space-time diagram of each system's run, and renews the table in benchmarks.md.
 """
 
 from __future__ import annotations
@@ -169,9 +169,9 @@ def main() -> None:
     print(render_table(rows, list(rows[0])))
     if asked.write:
         for name in names:
-            (asked.write / f"{name}.svg").write_text(draw(name), encoding="utf-8")
+            (asked.write / "systems" / f"{name}.svg").write_text(draw(name), encoding="utf-8")
         if not asked.systems:
-            renew_table(asked.write / "README.md", rows)
+            renew_table(asked.write / "benchmarks.md", rows)
 
 
 def row(cost: Cost) -> dict[str, str]:
@@ -189,7 +189,8 @@ def renew_table(page: Path, rows: Sequence[Mapping[str, str]]) -> None:
     """Replace the table between the two marks in a page."""
     before, _, rest = page.read_text(encoding="utf-8").partition(MARK)
     _, _, after = rest.partition(MARK)
-    linked = [{**each, "system": f"[{each['system']}](#{each['system']})"} for each in rows]
+    link = "[{0}](reference/catalog/systems.md#{0})"
+    linked = [{**each, "system": link.format(each["system"])} for each in rows]
     lines = [list(rows[0]), ["---"] * len(rows[0]), *(list(each.values()) for each in linked)]
     table = "\n".join(f"| {' | '.join(line)} |" for line in lines)
     page.write_text(f"{before}{MARK}\n{table}\n{MARK}{after}", encoding="utf-8")

@@ -2,6 +2,15 @@
 
 Built-in models take the conventions (`histories/conventions.py`), and a user's model gets values untouched.
 Up to 0.4.0 it got the conventions too, so a model that was written for them still does.
+
+If requests or answers are objects with only a value, such as `"Output": {"Value": 5}`, a user's model gets
+that value. If they have further fields, it gets the whole object; `--map value=Value,result=Value` selects
+the value again. A subclass of a built-in model gets what that model gets, unless it has a `complaint` of its
+own. An older model gets the converted values in two cases:
+
+- A model that raises an error or has a `complaint` about the untouched values, but not about the converted
+  ones, gets those.
+- If the only conversion turns `{"old": 1, "new": 2}` into `[1, 2]`, a model that can take the pair gets it.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from typing import Any, Literal, TypeAlias
 
 Valid: TypeAlias = Literal["unknown"] | bool
 Certificate: TypeAlias = Mapping[str, Any]
-"""A JSON-native proof that `splitbrain verify` re-checks; see docs/certificates.md."""
+"""A JSON-native proof that `splitbrain verify` re-checks; see `checkers/verifier`."""
 
 
 @dataclass(frozen=True)

@@ -1,51 +1,64 @@
-"""The documentation as a site: `make site` builds it with Sphinx from the Markdown pages."""
+"""The manual as a site. `make site` builds it with Sphinx from the root of the clone, with README first."""
 
 import re
-from inspect import isclass, isroutine
+import shutil
+from pathlib import Path
 from typing import Any
 
-project = "splitbrain"
-extensions = ["myst_parser", "sphinx_click", "sphinx.ext.autodoc", "sphinx.ext.napoleon"]
-autodoc_default_options = {"members": True, "undoc-members": True}
-autodoc_member_order = "bysource"
-default_role = "code"  # docstrings quote with single backticks
-root_doc = "index"
+project = html_title = "splitbrain"
+extensions = ["myst_parser"]
+root_doc = "README"
 source_suffix = {".md": "markdown"}
-exclude_patterns = ["examples/**"]
+include_patterns = ["*.md", "docs/**", "tests/README.md"]
+exclude_patterns = [".*", "build", "store", "docs/examples"]
 html_theme = "furo"
-html_title = "splitbrain"
+html_static_path = ["site"]
+html_css_files = ["narrow.css"]
+html_js_files = ["label_cells.js"]
+html_copy_source = html_show_copyright = False
 smartquotes = False  # they would turn --require into another option
 myst_heading_anchors = 3
-# Docstrings are plain text, not strict reStructuredText, and several classes have a field called `type`.
-suppress_warnings = ["docutils", "ref.python"]
+highlight_language = "text"
+
+SIDEBAR = {
+    "Start": "docs/install docs/tutorial/README docs/jepsen docs/results",
+    "Check": "docs/histories docs/transactions docs/models",
+    "Test": "docs/servers docs/faults docs/ssh docs/running-systems docs/applications docs/maelstrom"
+    " docs/simulation docs/searching docs/ci",
+    "Reference": "docs/reference/commands/README docs/reference/api/README docs/reference/catalog/README"
+    " docs/reference/formats docs/reference/limits docs/reference/glossary",
+    "Project": "docs/bugs-found docs/benchmarks docs/design CONTRIBUTING CHANGELOG",
+}
+LINK = re.compile(r"\]\((?!https?:)([^)#]+)\)")
 
 
-def add_constants(_app: Any, what: str, name: str, module: Any, _options: Any, lines: list[str]) -> None:
-    """List the constants and type aliases of a module's `__all__`: autodoc leaves out imported ones."""
-    values = {each: getattr(module, each) for each in module.__all__} if what == "module" else {}
-    others = [
-        f"`{name}.{each}`" for each, value in values.items() if not (isclass(value) or isroutine(value))
-    ]
-    if others:
-        lines += ["", f"Constants and type aliases: {', '.join(others)}.", ""]
+def toctree(pages: list[str], option: str) -> str:
+    """Return a directive that puts pages into the sidebar."""
+    return "\n\n```{toctree}\n:hidden:\n" + option + "\n\n" + "\n".join(pages) + "\n```\n"
 
 
-def add_reference(_app: Any, _page: str, source: list[str]) -> None:
-    """Expand the lists of subcommands and names, which are for readers of a clone, to the full reference."""
-    fence = "```"
-    if source[0].startswith("# Commands\n"):
-        options = ".. click:: splitbrain.cli:command\n   :prog: splitbrain\n   :nested: full"
-        source[0] += f"\n## All options\n\n{fence}{{eval-rst}}\n{options}\n{fence}\n"
-    elif source[0].startswith("# Python API\n"):
+def adapt(app: Any, page: str, source: list[str]) -> None:
+    """Give a page what only the site needs, so that the files stay plain Markdown in a clone."""
+    folder = Path(app.srcdir, page).parent
+    # A site can offer a file of the source, but not a folder.
+    source[0] = LINK.sub(
+        lambda to: f"]({to[1]}/__init__.py)" if (folder / to[1]).is_dir() else to[0], source[0]
+    )
+    if page == root_doc:
+        source[0] += "".join(toctree(pages.split(), f":caption: {name}") for name, pages in SIDEBAR.items())
+    elif page.startswith("docs/") and page.endswith("/README"):
+        source[0] += toctree(["*"], ":glob:")
+    elif page.startswith(("docs/bugs/", "tests/")):
+        source[0] = f"---\norphan: true\n---\n{source[0]}"
 
-        def documented(section: re.Match[str]) -> str:
-            again = "\n   :no-index:" if section[2] == "splitbrain.histories" else ""
-            return f"{section[1]}\n\n{fence}{{eval-rst}}\n.. automodule:: {section[2]}{again}\n{fence}\n\n"
 
-        source[0] = re.sub(r"(?ms)^(## [^\n]*: `([\w.]+)`)\n.*?(?=^## |\Z)", documented, source[0])
+def add_front_page(app: Any, error: Exception | None) -> None:
+    """Let the site open with README."""
+    if error is None:
+        shutil.copyfile(Path(app.outdir, "README.html"), Path(app.outdir, "index.html"))
 
 
 def setup(app: Any) -> None:
     """Extend Sphinx."""
-    app.connect("source-read", add_reference)
-    app.connect("autodoc-process-docstring", add_constants)
+    app.connect("source-read", adapt)
+    app.connect("build-finished", add_front_page)

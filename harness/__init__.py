@@ -1,7 +1,28 @@
-"""splitbrain: finds the executions in which a distributed system violates its properties.
+"""splitbrain finds the bugs that a distributed system shows only when something fails.
 
-The names below are the public API; each is imported on first use, so that `import splitbrain`
-costs nothing.
+You can check a history or run a test from Python, and get the verdict as an object:
+
+    import splitbrain
+
+    verdict = splitbrain.check("history.edn", consistency="snapshot-isolation")
+    print(verdict.valid, verdict.reason)  # True, False or "unknown"
+
+    verdict = splitbrain.run("raft", on="sim", faults=["partition"], seed=1)
+    print(verdict.exit_code, verdict.run)
+
+`check` and `run` take the options of their commands as keywords, so `--time-limit` becomes `time_limit`. An
+option that can be repeated becomes a list or a dictionary, and its name becomes a plural: `bugs`, `hosts`,
+`settings`.
+
+To ask whether a test passed, write `verdict.valid is True`, because Python counts the string `"unknown"` as
+true. Under pytest you can also write `assert verdict`, which fails unless the verdict is VALID. Outside of
+pytest a verdict is always true, and only warns if it is not VALID. The same holds for a `CheckResult` and a
+`Verification`.
+
+`check_linearizable` only searches for a legal order of the operations. Unlike `check`, it doesn't guess the
+model, and doesn't ask whether the history tested anything.
+
+For maintainers: each name is imported on first use, so that `import splitbrain` costs nothing.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The documented size limits of splitbrain, and the measurement of resident memory.
 
 Each limit is far above real use. It turns a typo or a broken file into an error message instead of a hang
-or memory exhaustion. `docs/limits.md` has the same table, and a test compares them. The module is in the
-lowest package so that all others can import it.
+or memory exhaustion. The module is in the lowest package so that all others can import it.
 """
 
 from __future__ import annotations
@@ -36,19 +35,27 @@ class Limit(NamedTuple):
 
 
 NODES = Limit("nodes in a run", 1_000)
+"""All roles count together. `--on netns` has addresses for only 253."""
 CLIENTS = Limit("clients in a run", 10_000)
 DURATION = Limit("the duration of a run", 1_000_000, "s")
+"""This holds for every option that takes seconds, and for the times in a plan."""
 OPERATIONS = Limit("operations in a run", 100_000_000)
+"""This is the duration times `--rate`, where a rate counts as at most 100,000 a second."""
 FAULTS = Limit("faults in a plan", 10_000)
 TRIALS = Limit("trials in a plan", 10_000)
 TESTS = Limit("tests in a campaign", 10_000)
+"""Each combination of the values in `[[tests]]` is a test."""
 JOBS = Limit("worker processes", 1_024)
 
 NESTING = Limit("nesting", 100, "levels")
+"""This holds for an entry of a history, a plan and a campaign file."""
 DIGITS = Limit("digits in a number", 4_000)
 LINE = Limit("one line or entry of a history", 64 * MEGABYTE, "MB")
+"""A JSON array or an EDN vector on one line may be longer."""
 UNPACKED = Limit("the unpacked size of a packed history", 4_096 * MEGABYTE, "MB")
+"""The size is estimated from the first 16 MB. A plain file has no limit, so unpack a larger one yourself."""
 DOCUMENT = Limit("the size of a JSON document", 256 * MEGABYTE, "MB")
+"""This holds for plans, replay files and `run.json`. A replay file covers at most 3,600 simulated seconds."""
 SETTINGS = Limit("the size of a campaign file or hosts file", MEGABYTE, "MB")
 
 

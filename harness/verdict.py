@@ -91,19 +91,25 @@ class Cause(StrEnum):
     """Why a verdict is unknown. It is stored, so that rewording a message changes no result."""
 
     TESTED_TOO_LITTLE = "tested-too-little"
+    """A sanity check found the test too weak, for example because a fault had no effect."""
     NOT_DECIDED = "not-decided"
     """The check of the history ran out of time or memory."""
     BUSY_MACHINE = "busy-machine"
+    """Something was late while the machine was short of processor time, memory or disk speed."""
     DID_NOT_SERVE = "did-not-serve"
     """Something was silent or down, but that was not shown to be a violation."""
     BEYOND_FAULT_MODEL = "beyond-fault-model"
+    """The failure may come from damage to a disk that the system need not survive."""
     NOT_CHECKED = "not-checked"
     """A property or a model lacked the evidence that it needs."""
     NEVER_CAME_UP = "never-came-up"
+    """A node exited or stayed silent before it had ever worked."""
     SET_UP = "set-up"
     """An adapter, a model or a property has a mistake."""
     HARNESS_ERROR = "harness-error"
+    """splitbrain itself, or its machine, failed."""
     INTERRUPTED = "interrupted"
+    """The run was cut short."""
 
 
 GATE_CAUSES = {

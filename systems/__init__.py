@@ -1,9 +1,40 @@
-"""Reference systems under test, and the API for writing one.
+"""Write a system in Python: its nodes, the properties that it claims, and bugs to test the tests with.
 
-    from splitbrain.systems import Node, Role, System
+A node is a subclass of `Node`. It has no socket, file or clock of its own, so the same class runs as a
+process and in simulation. Its methods are named after the events that call them:
 
-This package imports only the standard library, never the harness, because it is shipped to a host as one
-zipapp and runs there alone. See `node.py` for how to write a node.
+    serve_TYPE(request, *fields)
+                           for a client's request: `read` with `key`, `write` with `key` and `value`, or `cas`
+                           with `key`, `from_` and `to`
+    on_TYPE(src, *fields)  for a message from the node `src`
+    when_NAME(*args)       when a timer fires
+    wrote_TYPE(*fields)    when `persist` writes a record, and again for each record at a restart. Change
+                           durable state only here
+
+Fields are JSON values, and are passed by name. A request whose fields don't fit the method is refused, and
+such a message from another node is dropped.
+
+A message or an answer leaves the node only when all records that the node wrote before are on its disk. Pass
+`after=record` to wait only for that record, or `after=None` to wait for nothing.
+
+Every node has these attributes:
+
+    name, peers  the node's name; the names of the other members of its role and group.
+    me, members  this member and all members, each with `name`, `role`, `group` and `settings`.
+    settings     those of the system and the role, with the changes of `--setting`.
+    now          the node's own steady clock, in seconds. `clock.wall` is its wall clock, in nanoseconds.
+    random       a `random.Random` that is seeded for each start. Any other source of chance keeps runs from
+                 repeating.
+
+A `System` says which nodes there are. `Role(Copy, 3, least=2)` makes three nodes of the class `Copy` in a
+single run. A search also tries smaller clusters, down to `least`, and may grow a role of three or four nodes
+to five. To keep the size, say `fixed=True` or pass `--nodes`.
+
+Your file is sent to the nodes, together with the modules that it imports from its own folder. Of splitbrain
+it may import only `splitbrain.systems`. If it imports another package, that has to be installed on each host.
+
+For maintainers: this package imports only the standard library, never the harness, because it is shipped to a
+host as one zipapp and runs there alone.
 """
 
 from importlib import import_module

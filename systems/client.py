@@ -69,15 +69,15 @@ _new = tuple.__new__
 
 
 class Requests:
-    """Maps a system's operations to client requests.
+    """Says how a client turns operations into requests, for a system that is not a key-value store.
 
-    `functions` are the supported operations (none: any). `again_on` are error codes after which the operation
-    is retried as a new request. `unrepeatable` are operations that must not be sent to a second node while
-    the first may still apply them.
+    By default, an operation `f` is sent as `{"type": f, "key": key, "value": value}`. Its result is the
+    `value` of the answer, or the operation's own value if the answer has none. Override `request` and
+    `result` to use another format.
 
-    An operation `f` on `key` with `value` is sent as `{"type": f, "key", "value"}`. Its result is the `value`
-    of the answer, or the operation's own value if the answer has none. Override `request` and `result` to use
-    another format.
+    `functions` are the operations that the system supports, or all if you name none. After an error whose
+    code is in `again_on`, the client tries again with a new request. An operation in `unrepeatable` is never
+    sent to a second node while the first may still apply it.
     """
 
     def __init__(

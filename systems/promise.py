@@ -175,11 +175,11 @@ class Run:
 
 
 class Broken(NamedTuple):
-    """A violation: its kind, a sentence, and the notes or operations that prove it, each with a remark.
+    """A violation of a property: a short code, a sentence, and the notes or operations that prove it.
 
-    The kind is a short code such as ATOM. LIVE means a lack of progress. In a real run something outside the
-    test may have blocked progress, so there a property's LIVE makes the run inconclusive. Only a system that
-    stays down once everything is healed is convicted (`judging.service`).
+    Each cited note or operation comes with a remark of a few words. The code `LIVE` is special: it says that
+    the system made no progress. On real processes a busy machine could be to blame for that, so there it
+    makes the run UNKNOWN instead of INVALID.
     """
 
     kind: str

@@ -53,13 +53,16 @@ class Leader(NotePattern):
 
 @dataclass(frozen=True)
 class Bug:
-    """A seeded bug: subclasses of some roles' nodes that each remove exactly one rule.
+    """A bug that is planted on purpose, to see whether a test finds it. `--bug NAME` switches it on.
 
-    `verdicts` are the violation kinds that detect it. `plan` is the file name of a fault plan that exposes
-    it, in the `plans` folder next to the system's file; without one, a run has to name faults or a plan.
-    `options` are further defaults of `run` for this bug, such as `{"time_limit": 10}`. Bugs can be combined
-    if they override different methods. A bug without `changes` shows the correct protocol under faults that
-    it doesn't claim to tolerate.
+    Write a subclass of your node that gets one rule wrong, and name it in `changes`, under the role that it
+    replaces. `verdicts` are the kinds of violation that the bug should cause. Two bugs can be combined if
+    they override different methods. A bug without `changes` shows the correct protocol under faults that it
+    doesn't claim to tolerate.
+
+    If the bug needs exact timing, put a fault plan into the folder `plans` beside the system's file, and give
+    its name in `plan`. Otherwise a run has to name its faults. `options` are further defaults of `run` for
+    this bug, such as `{"time_limit": 10}`.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Builds the certificates of isolation verdicts. docs/certificates.md describes the formats."""
+"""Builds the certificates of isolation verdicts. `checkers/verifier/isolation` describes the formats."""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Each element is a register that counts its occurrences. An add writes one register, and a read reads them all.
 Two reads that each lack an element of the other are then a long fork.
+
+That is costly: unless the history is linearizable, the number of reads times the number of elements may be at
+most five million.
 """
 
 from __future__ import annotations

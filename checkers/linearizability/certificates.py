@@ -1,4 +1,4 @@
-"""Builds the certificate of a violation, as docs/certificates.md describes it."""
+"""Builds the certificate of a violation, as `checkers/verifier/refutations.py` describes it."""
 
 from __future__ import annotations
 

@@ -107,7 +107,7 @@ def check_linearizable(
     "compared unequal". `timeout` is in seconds of `clock`, `max_memory_mb` in megabytes of this process; if
     either is exceeded, the verdict is unknown. A running `budget` replaces both. With at least `large`
     operations, the search for a witness starts with the few calls around the contradiction, which doesn't
-    affect the verdict. The certificate is described in docs/certificates.md.
+    affect the verdict. The certificate is described in `checkers/verifier`.
 
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know.

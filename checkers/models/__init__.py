@@ -1,7 +1,18 @@
-"""Sequential models: the behaviour of a correct object when operations come one at a time.
+"""Write a model: the rules by which a correct object answers, if operations come one at a time.
 
-Every model class of this package can be imported from here by name. `catalog.py` lists them, and each is
-loaded on first use.
+Subclass `Model`, as docs/models.md shows. A state is a JSON value or anything hashable, and `step` must
+not change it in place. `None` is a state like any other, so a `step` that forgets to return accepts
+everything. No time limit can interrupt a `step` that never ends.
+
+Your model gets arguments and results as the file has them. The built-in models get common shapes converted
+first, so that a cas of `{"old": 1, "new": 2}` becomes `[1, 2]`. Set `takes_conventions = True` if you want
+that too.
+
+You can also import a built-in model from here, such as `FifoQueue`, and subclass it. Give the subclass its
+own `name`, and add any new operation to `functions`. The state of a register or a counter is its value, that
+of a queue, stack or set is a tuple, and that of a bank is a dictionary of balances.
+
+For maintainers: `catalog.py` lists the model classes, and each is loaded on first use.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""A counter: a number that additions change and reads return."""
+"""A counter: a number that additions change and reads return.
+
+A counter may read as null before its first addition. If its `add` or `incr` returns the counter's value, it
+is read as `add-and-get`, or as `get-and-add` if one of them returned 0.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,19 @@ model keeps no history. Nested transactions are not supported.
 
 A key may be put under a *lease*. Revoking the lease deletes all keys attached to it at that time. The model
 does not check that a lease was granted, and does not support lease expiry.
+
+Requests and answers have the fields of etcd's JSON:
+
+    put {"key": "a", "value": "1"}        -> {"revision": 2}
+    range {"key": "a", "range_end": "b"}  -> {"revision": 2, "kvs": [{"key": "a", "value": "1"}]}
+    txn {"compare": [...], "success": [...], "failure": [...]}
+    revoke {"lease": 7}
+
+etcd's own JSON can be logged as it is, also with the base64 and the quoted numbers of its gateway. An answer
+with a `header` is taken to be complete, and etcd omits what is zero: a range without `kvs` found nothing, and
+a `txn` without `succeeded` failed. In an answer without a `header` you choose which fields to log, and only
+those are compared. But once any range has `kvs`, one with neither `kvs` nor `count` found nothing. If no
+range has either, the verdict is UNKNOWN.
 """
 
 from __future__ import annotations

@@ -3,6 +3,26 @@
 Each has one narrow guarantee, which `checkers/workloads/jepsen_tests.py` checks. They share their functions
 with registers and counters, so they are recognised by their values. The reader may have renamed `inc` to
 `add`.
+
+Each model, with the suites whose test it is, and where its verdicts differ from theirs:
+
+    g2                 CockroachDB and others.
+    sequential-writes  CockroachDB, TiDB.
+    comments           CockroachDB. A value whose write failed, or never began, is a violation.
+    dirty-reads        Galera, Percona. Rows that differ within a read pass, and the verdict mentions them.
+    strong-read        Elasticsearch. Only the strong reads after the last write count.
+    monotonic-rows     CockroachDB. Every read is checked, not only the last. The row of a failed add is found
+                       by counting the rows that no add acknowledged.
+    monotonic-keys     TiDB. A count that has become null has fallen. Two increments with one result pass, and
+                       the verdict mentions them.
+    monotonic-reads    YugabyteDB, FaunaDB. Time stamps are compared as numbers or dates, if all are such;
+                       otherwise as text.
+    closed-predicate   MySQL. Every version that a predicate may have seen is tried, so long groups may be
+                       UNKNOWN.
+
+Other programs may log the shapes of `comments`, `dirty-reads` and `monotonic-reads` and guarantee more. So
+these three pass only with `--model`. In EDN and `jepsen.log` they are guessed, which can give INVALID or
+UNKNOWN.
 """
 
 from __future__ import annotations

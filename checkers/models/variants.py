@@ -3,6 +3,10 @@
 A built-in model has shortcuts: a near-linear algorithm, calls as register accesses, independent parts. They
 are valid only for its own rules and never call `step`, so a subclass that inherited them would get its
 parent's verdict. Every checker therefore gets its model from `to_decide`.
+
+A subclass that changes the rules does inherit `observers`. `is_observer`, `partition`, `access` and `fast`
+are used only if it defines them itself. One that sets `fast` keeps all the shortcuts of its base. The models
+of `workloads.py` never call `step`, so a subclass that overrides it is refused.
 """
 
 from __future__ import annotations

@@ -2,6 +2,16 @@
 
 These models have no sequential behaviour to search. Each names a function in `checkers/workloads/` that looks
 for the workload's anomalies directly.
+
+Sets, queues and logs also may not return a value that was never written, whose write failed, or whose write
+began later. A read of a `g-set` may not have an element more often than it was added. Grants that return the
+same id put their keys on one lease, so that renewing or revoking it acts on all of them.
+
+The final phase comes after all faults have ended and the system has had time to settle. Mark its operations
+with `"final": true` (`:final? true` in EDN), or call them `final-read`, `final-dequeue` and `rewind`. If no
+read is marked, the last one counts as final. A queue counts as drained when a final dequeue finds nothing, or
+after a `drain`. Without a successful final read, or with elements left in a queue that was not drained, the
+verdict is UNKNOWN.
 """
 
 from __future__ import annotations

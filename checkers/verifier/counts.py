@@ -9,6 +9,11 @@ most one.
 beginning. An addition that must lie between them changes the counter by its amount. One that may lie between
 them changes it by that or by nothing. The reads differ by less than the least sum, or by more than the
 greatest.
+
+The two certificates. If `earlier` is null, the read is compared with the initial value:
+
+    {..., "key": null, "gone": [[0, 60], [2, 60]]}
+    {..., "key": null, "earlier": 7301, "later": 7320}
 """
 
 from __future__ import annotations

@@ -9,6 +9,10 @@ restriction to each object is. So it is enough that each key has an order which
 4. agrees with the versions that the database reported, if it did.
 
 An indeterminate operation may be in the order or not, since it may or may not have happened.
+
+The certificate:
+
+    {..., "keys": [{"key": "x", "order": [0, 4, 2]}, ...]}
 """
 
 from __future__ import annotations

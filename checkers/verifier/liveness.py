@@ -12,6 +12,13 @@ healthy in the named spans, since a history can't show that. In a span from s on
 A progress certificate holds if no stall begins at a span's start or at the completion of an operation
 that counts, wherever it ends. Then none exists, since a stall can be extended backwards until it meets an
 operation that counts.
+
+The certificates, with times in nanoseconds:
+
+    {"kind": "stall", "bound": 9000000000, "span": {"start": ..., "end": ..., "nodes": ["n1", "n2"]},
+     "from": 4200000000, "to": 13200000000, "operations": [61, 64, ...]}
+    {"kind": "progress", "bound": 9000000000,
+     "spans": [{"start": ..., "end": ..., "nodes": [...], "served": 34}, ...]}
 """
 
 from __future__ import annotations

@@ -17,6 +17,11 @@ The rules hold within a cluster. The `cluster` field of a `recovered` note gives
 Each rule is a function from any set of notes to the first contradiction in it, or None. A violation is
 confirmed by its cited notes, and the absence of violations by all notes of the run. Malformed notes are
 ignored.
+
+The certificates cite lines of `nodes/N/notes.jsonl`, or count them and list the terms that each node led:
+
+    {"kind": "invariant", "violation": "ES", "notes": [{"node": "n1", "line": 12}, ...]}
+    {"kind": "invariants-held", "checker": "raft", "notes": {"n1": 812}, "leaders": {"n1": [3, 5]}}
 """
 
 from __future__ import annotations

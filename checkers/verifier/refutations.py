@@ -19,6 +19,16 @@ see `models/transactions`. *The past or the future goes*: see `relaxations/windo
 
 Nothing else is allowed. Then the sub-history is refuted anew: by trying everything (`brute_force`), or,
 where the certificate puts prices on optional operations, by what an order would cost (`prices`).
+
+A `refutation` names the operations that remain. `elements`, `keys`, `past` and `future` may be null or
+absent, and `explored` is how many steps the checker needed:
+
+    {..., "key": "x", "past": 31, "future": 58, "explored": 17,
+     "operations": [{"position": 44, "as": "kept"}, {"position": 35, "as": "crashed"}]}
+
+A `prices` certificate also has a whole number for operations of unknown outcome, zero if absent:
+
+    {..., "prices": [{"position": 35, "price": 2}, {"position": 40, "price": 1}]}
 """
 
 from __future__ import annotations

@@ -13,6 +13,10 @@ last read returned. So if all shortfalls together exceed all that these bring, t
 
 For a `loss`, the same holds with all signs reversed. Neither the opening balances nor the rule against
 overdrafts play a part.
+
+The certificate, in which `change` may also be "loss":
+
+    {..., "key": null, "accounts": ["2"], "change": "gain", "reads": [[8685, 8737], [9920, 9961]]}
 """
 
 from __future__ import annotations

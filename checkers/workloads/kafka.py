@@ -1,11 +1,32 @@
 """The Kafka workload of Jepsen and Maelstrom: append-only logs, sends that get offsets, and polls.
 
 Sends and polls tell which value is at which offset. Offsets may have gaps, so only an offset that some
-operation reported counts as skipped or lost. The anomalies have the names that Jepsen gives them, and
-docs/jepsen.md lists where the rules differ.
+operation reported counts as skipped or lost. The anomalies have the names that Jepsen gives them, but some
+of their rules differ:
 
 An operation that timed out has *committed* if a poll returned a value that only it sent. Its other sends
 are then owed like acknowledged ones, since a transaction is atomic.
+
+    lost-write              No poll returned an acknowledged send, although one returned a later offset.
+    unseen                  No poll returned it, although the log was polled again after
+                            `:seek-to-beginning?`. Without such final polls, the verdict only counts these
+                            sends.
+    poll-skip, nonmonotonic-poll
+                            A consumer passed over a known offset, or went back. Not checked between polls if
+                            consumers `subscribe`.
+    nonmonotonic-send       A send got a lower offset than one that had already completed. Jepsen compares
+                            only the sends of one process.
+    int-poll-skip, int-nonmonotonic-poll, int-nonmonotonic-send
+                            The same within one operation.
+    inconsistent-offsets, duplicate
+                            One offset has two values, or one value has two offsets.
+    aborted-read (G1a), unexpected-value, future-read
+                            A poll returned a value whose send failed, never happened, or began later.
+    precommitted-read, G1c  A transaction polled its own send, or transactions polled each other's.
+
+If a transaction timed out and a poll returns one of its sends, it must have committed, so its other sends
+must not be lost. Polls inside transactions that failed or timed out are not used. `--model log` checks each
+log for linearizability instead.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@
 
 Nodes get this file as it is, so it imports no part of splitbrain but `splitbrain.systems`. Its workload
 and its model run in the controller, and stand in files of their own.
+
+It has two seeded bugs. `--bug forgetful` shows under `--faults kill`, and `--bug early-answer` comes with a
+fault plan that cuts the power right after an answer.
 """
 
 from splitbrain.systems import Bug, Node, Request, Requests, Role, System

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The smallest lockstep program: registers on one node, with a log. docs/lockstep.md explains it."""
+"""The smallest lockstep program: registers on one node, with a log. See docs/reference/formats.md."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""A key-value store on the unmodified PySyncObj library. docs/programs.md explains it."""
+"""A key-value store on the unmodified PySyncObj library. docs/bugs/pysyncobj.md has the bug that it finds."""
 
 import pickle
 

@@ -1,4 +1,4 @@
-"""How a system of one's own is simulated from pytest; docs/pytest.md tells it step by step."""
+"""How a system of one's own is simulated from pytest."""
 
 import pytest
 

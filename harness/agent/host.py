@@ -12,6 +12,10 @@ it expires, the guard kills all processes, undoes every fault and removes every 
 start, the nodes' notes and logs are sent first, and then any data (`node_data.py`):
 
     {"file": {name, data}} ...    in pieces, zlib in base64       {"closed": {}}    nothing is left
+
+The controller renews the lease every second. It lasts 10 s, and 40 s while the agent prepares its nodes. A
+run that ends normally leaves only a lock file and the agent's archive, which the next run then need not
+upload.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Several files that hold one run, such as one for each client."""
+"""Several files that hold one run, such as one for each client.
+
+`--together` orders the events by their field `time`, or `start` and `end`. Entries without those get the date
+that the logger has put before them. So do the entries of a single file, if its dates go back. The verdict's
+positions count the events of all files in that order. Without `--together`, files that look like one run get
+that advice wherever it would change their verdict.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Levels are only partially ordered, so no single one stands for a list. Each is a check of its own, unless
 another level in the list implies it. Options given by the caller replace what the store says.
+
+The workload and the level come from `jepsen.log`, `test.jepsen` or the folder's name, or from the checker
+that `results.edn` shows. So does what Elle was told to assume about keys.
 """
 
 from __future__ import annotations

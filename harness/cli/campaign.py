@@ -85,7 +85,7 @@ def campaign(
     It first replays the open findings of earlier nights, and reports each as still failing or gone.
 
     If it is interrupted or killed, the same command resumes it. The results are in STORE/campaigns, as text,
-    JSON, JUnit XML and a page. Exit code 1 means an unexpected finding. docs/campaigns.md describes the file.
+    JSON, JUnit XML and a page. Exit code 1 means an unexpected finding. docs/ci.md describes the file.
     """  # noqa: D301  click takes the character itself for "don't wrap"
     opened = open_campaign(plan, store, datetime.now(UTC))
     if dry_run:

@@ -76,7 +76,7 @@ def check(
     """Check each FILE: a history, a run, or a folder of them.
 
     The format is detected from the content: splitbrain's, Jepsen's, Porcupine's, a table, and more;
-    docs/histories.md has a recipe for each. To read standard input, give a dash as FILE.
+    docs/histories.md has examples. To read standard input, give a dash as FILE.
     """
     written, asked = Files(certificate, witness, dot, junit), CheckOptions(**options)
     show = _as_json if json_output else _as_text

@@ -1,4 +1,4 @@
-"""What is left of the guided search, which hardly beat plain seeds (docs/design/simulation.md).
+"""What is left of the guided search, which hardly beat plain seeds (`search/__init__.py`).
 
 Its flag and its key in a campaign file get plain seeds. Its replay files are ordinary cases. Its corpora,
 `STORE/campaigns/corpus/*.json`, hold cases that a later campaign would have continued. They are left as

@@ -1,4 +1,19 @@
-"""Faults, fault plans, and the nemesis that executes them."""
+"""Write a fault of your own. docs/examples/freeze_leader.py is a complete example.
+
+A fault is a subclass of `Fault`, and its parameters are the fields of a dataclass. It does nothing to the
+cluster itself. Its method `begin` returns the actions that start and end the fault, and says how to see that
+they worked. splitbrain performs the actions, so it can always end the fault, even after an error.
+
+If your fault only changes what happens to messages, subclass `LinkFault` instead. Return something like
+`LinkPolicy(delay=0.3, loss=0.1)` from its method `policy`, and you are done.
+
+Name your class wherever a fault can stand, as in `--faults kill,./mine.py:Mine`.
+
+For maintainers: this package also has fault plans, and the nemesis that executes them. Jepsen mixes faults
+into the operation generator. Here the plan is separate data, so that it can be shrunk and replayed. Faults
+don't declare which nodes they make unavailable: `judging/rules/healthy_spans.py` derives that from their
+actions.
+"""
 
 from ..backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
 from .base import Draw, Fault, Injection

@@ -42,13 +42,15 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Injection:
-    """One occurrence of a fault, ready to be executed.
+    """What `Fault.begin` returns: the actions that begin and end one occurrence of the fault.
 
-    `nodes` are the affected nodes. The actions determine which nodes are unavailable during the fault; `lost`
-    adds any that are unavailable for another reason. A kill, power cut or pause holds its node until a later
-    `Restart` or `Resume` releases it. An `Ask` is retried until the cluster confirms it. Clock and disk
-    settings of several faults add up; `end` resets this fault's share to neutral values. `took_effect` and
-    `has_ended` describe the evidence for the start and the end.
+    `nodes` are the nodes that it hits. `took_effect` and `has_ended` say how to see that the actions worked.
+    splitbrain can tell from the actions which nodes are unavailable meanwhile. List any others that are in
+    `lost`.
+
+    For maintainers: a kill, power cut or pause holds its node until a later `Restart` or `Resume` releases
+    it. An `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up;
+    `end` resets this fault's share to neutral values.
     """
 
     nodes: tuple[str, ...]

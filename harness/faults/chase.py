@@ -20,6 +20,12 @@ An entry that waits for the effect `moved` is a *companion*, and strikes at a `s
 
 Each strike is an ordinary timed fault, a tick after its cause. So a run's strikes are a plan that repeats the
 run without any chase, and a shrinker can remove them one by one.
+
+In the `where` of `served`, these give the share of the moves (by default 0) in which:
+
+    majority  the serving node keeps a majority, so that others fall behind
+    heal      the network is whole for a moment before the next move
+    early     held messages arrive as soon as the cut is made, and not after the other side has served
 """
 
 from __future__ import annotations

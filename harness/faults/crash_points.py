@@ -4,6 +4,33 @@ A plan entry whose trigger has `until` is a *series*. Its strikes are separate o
 `power-cut-1.1`, `power-cut-1.2` and so on. The next strike is armed as soon as clients are served again, so
 their number depends on how fast the server restarts. Some strikes hit the recovery from the previous one, and
 some are *blind*: they wait for no crash point. The disk picks the points (`agent/disk/crash_points.py`).
+
+When the server reaches the point, its disk freezes. The server runs on for 50 ms, in which it may acknowledge
+something that is not on disk, and then the fault strikes. About one strike in three comes while the server is
+still recovering.
+
+Kills are aimed in the same way in `explore`, and in a run that also has a disk fault or maintenance. In a run
+without a disk fault, aiming kills needs FUSE, and does not apply to compose projects, Maelstrom programs or
+SSH hosts. The maintenance is repeated during the strikes, because it makes a server's rarest calls. In a
+cluster, only every second kill or power cut becomes a series. The others remain long outages, which test
+whether the other nodes go on serving and whether the node catches up.
+
+A trigger on the disk, as `shrink` writes it, and the fields of its `when`:
+
+    {"id": "cut", "fault": "power-cut", "for": 0.1, "target": "triggered",
+     "when": {"effect": "fsync wal/*.log", "where": {"follows": "write"}, "after": 1, "until": 9}}
+
+    effect          `write`, `truncate`, `fsync`, `fsyncdir`, `create`, `mkdir`, `rename`, `unlink` or
+                    `rmdir`, and a pattern; or `crash-point` for any
+    until           strike repeatedly until this second, each time for at most `for`
+    where.phase     `before` (default) or `after` the call
+    where.follows   the previous call on the file, or the folder's oldest unsynced change
+    where.recovery  count only calls after the node's next restart
+    where.failing   only calls that `disk-error` can fail
+    where.prefer    pairs of `effect` and `follows` that strike as soon as they come
+    where.besides   patterns of files whose calls don't count, although `effect` matches them
+    where.watch     with `crash-point`: seconds for which the calls are only counted, before any may strike
+    where.stall     seconds from the freeze to the strike
 """
 
 from __future__ import annotations

@@ -8,6 +8,31 @@
 A *message point* names a step by roles, a label (`sweep/trials/labels`) and an occurrence. So it is the same
 step in every run, whichever node and pooled connection carry it. `sweep/trials` carries trials out, and
 `explore --sweep` makes one for each fault at each step.
+
+The further fields of a trial, of its faults and of their points:
+
+    before, then      lists of operations that run before and afterwards
+    reads             operations that have to succeed afterwards; they run before and after `then`
+    listens, settles  `listens` waits until the operation's work in the background has ended. With `settles`
+                      as well, the trial also waits after each call in `before`
+    takes             the seconds that the operation or its rival needs when nothing holds it up. A message is
+                      held for twice that, unless the rival ends
+    nodes             where the operation and its rival go: `[0, 1]` by default, `[1, 1]` for both on the
+                      second node
+    delay             the seconds between the start of a hold and that of the rival
+    rest              the seconds for which the cluster is first heard at rest
+    repeats           how often the operation may be called again until its fault strikes, and the rival until
+                      it sends the held request
+    stops_if_broken   leave out the later trials if a property is broken after this one
+    seconds           the length of a `stall`
+    asker, asked      roles; the asker may be `clients`
+    occurrence        which message with that label, counted from the operation's start or the previous fault;
+                      1 by default
+    unlike            count only the messages whose reply has none of these shapes
+    only              count only the messages with this mark. Without it, all count but those with
+                      `names-other-key`
+
+`sweep/trials/marks.py` lists the marks.
 """
 
 from __future__ import annotations

@@ -1,1 +1,29 @@
-"""Findings: failures grouped by their likely cause, for triage."""
+"""Findings: failures grouped by their likely cause, for triage.
+
+Clustering by similar traces was rejected: each new run could regroup old findings, so no ID would be stable.
+Only servers' findings are told apart by the faults that they need: in simulation, that would split one bug
+more often than it would tell two apart.
+
+A run of real servers can have several distinct violations. Each is a finding, and the verdict opens with the
+one that happened first. During a search, a frequent bug would then head every verdict and hide the rare ones.
+So if a run also has a violation that no earlier run of the search was reported for, its verdict opens with
+that one. The choice is kept in the run's `headline.json`.
+
+A search doesn't keep a directory for every run, so a figure such as "1 of 16 runs" also counts the runs in
+its journal. A campaign's journal is `campaigns/NAME/runs.jsonl`. That of `explore` is `explored.jsonl`, which
+has the seed, the start time, the command and the plan of each real run. `explore` keeps the directories of
+the first three real runs of each finding. A run that can't be read is listed, but not counted. Nor is a
+replay, unless nothing else has shown the finding.
+
+A finding that is marked as fixed by a commit returns only if it shows in code that contains this commit. If
+Git doesn't know the revision of a run, that run counts if it is newer than the mark.
+
+The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its `version` 1:
+
+    finding, campaign, started, revision
+                   what was seen, when, and in which commit. `findings replay` names no campaign
+    change         `new`, `still failing`, `returned`, `gone`, `not seen` or `not replayed`
+    tries, reason  how many runs its replay took, and what they showed
+    showed, where  the findings of a replay that failed, and its run within the store
+    runs, of       how many of the campaign's own runs showed it
+"""

@@ -5,4 +5,31 @@
     remarks.py    what a verdict says about it
 
 The clocks themselves are in `agent/clock/`, which runs beside the nodes.
+
+A timer may be late by an eighth of its length. The client library gets the same clock, since it may sign or
+date its requests. The times of files follow the shift, to within a second, so a heartbeat file doesn't age by
+the skipped time. A periodic timer keeps its unread ticks and gets those that were skipped, and a timer of
+processor time is left alone.
+
+No operation is open while time moves, except one that the sweep holds on purpose. Skipping stops at least
+once in five of the nodes' minutes, so that clients can send a few requests. All times in the history, the
+events, the measurements and a plan are the nodes'. A partition, pause, stop, kill or power cut of two minutes
+or more is skipped through too, and `explore` makes every fourth case such an outage. The limits:
+
+- It works for servers and compose projects on one machine, not over ssh.
+- It reaches programs that wait through the C library, such as Python, Node.js, Java, Redis and PostgreSQL, on
+  x86-64 and ARM64. It does not reach Go, statically linked programs, io_uring, a socket's own timeout
+  (`SO_RCVTIMEO`, `SO_SNDTIMEO`), or a wait on a device. The verdict names such a node, and no time is
+  skipped. If the run then has to wait for more than a minute, it ends as UNKNOWN. A node that hardly ever
+  sleeps has the same effect.
+- The kernel's TCP timers, such as keep-alives, run in real time. Nagle's algorithm is switched off, and after
+  a fault nothing is skipped until TCP has sent again what was lost.
+- A program that reads the true time past the C library, and also the shifted time through it, is not noticed.
+  Nor is a timer that it sets with a system call of its own making, unless that is an alarm for which it then
+  waits in `pause` or the like.
+- Time is not skipped while a test command runs, or in the final reads of `set` and `queue`.
+- A node restarts in true time. Skipping resumes before the node is up only if the node has used two thirds of
+  its `startup`, or has failed three times in a row, as a server does that waits for the lock of its killed
+  process to expire.
+- Each timer takes a step of about a millisecond. The more often the nodes wake up, the less is gained.
 """

@@ -9,6 +9,9 @@ A violation in a prefix is a violation in the whole history (`splitbrain.checker
 same verdict on the recorded part.
 
 If the process fails or is killed, the run continues and is judged at its end as usual.
+
+Lost queue elements, balance, convergence, timestamps, progress and the properties of background jobs other
+than `jobs-run-once` are checked only at the end.
 """
 
 from __future__ import annotations

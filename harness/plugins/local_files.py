@@ -3,6 +3,12 @@
 Like the adapter, they count as the run's code, so they need the user's permission (`allowed_code`) and are
 copied (`spec/run_code`). An adapter need not list them. They are detected as paths that begin with the
 adapter's folder, in any command, configuration file or environment variable.
+
+- A Python file is copied with its package, and with the modules that it imports from its folder.
+- If the path names a folder, the executables, Python files and packages directly in it are copied.
+- splitbrain does not see which other files a program opens.
+- A file above 32 MiB is not copied. Nor is a private file, such as a key: one that other users can't read
+  although they can read the adapter.
 """
 
 from __future__ import annotations

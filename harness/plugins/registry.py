@@ -16,7 +16,29 @@ A class that is already loaded can be lent under its reference (`lending`). Look
 not a second copy of its file, which a test needs for a class in its own module.
 
 Every class is validated for its kind, so that a mistake gives an error message before anything is deployed,
-and not a traceback afterwards. See docs/extending.md.
+and not a traceback afterwards.
+
+The entry point groups are `splitbrain.systems`, `.servers`, `.workloads`, `.models`, `.promises`, `.faults`
+and `.engines`; docs/examples/pyproject.toml registers some names. What happens if a user's code fails:
+
+    the file or class is missing, raises on import, or lacks an attribute
+        one sentence, exit 64; nothing is started
+    a constructor, the creation of a generator, or a fault's draw or check raises
+        the same, with file and line
+    a generator raises during the run
+        exit 70; `check RUN` can still check what was recorded
+    a node can't be created
+        the end of its log, exit 70
+    a node raises or exits later
+        a CRASH violation with the exception and its line, exit 1
+    a simulated step takes more than 3 s
+        the run is stopped and the line is named, exit 2
+    a client raises
+        the operation's outcome is unknown; the sanity check `harness-sound` fails, exit 2
+    a fault's begin raises
+        the fault is not injected; a sanity check fails, exit 2
+    a property or a model raises
+        exit 2, or 1 if another check proved a violation
 """
 
 from __future__ import annotations

@@ -4,6 +4,19 @@ A run that leaves its recorded schedule and breaks nothing proves little: the bu
 have missed it. So runs near it are searched. Each is aligned with the recorded scenario (`scenario.py`), and
 those that follow it furthest are varied further (`neighbours.py`). The search is seeded, so it repeats unless
 its time runs out first.
+
+A run *reaches the scenario* if every fault and crash point strikes, and most of the recorded steps happen in
+their order. Not all steps are required, because a fix changes what comes after it. The failure counts as gone
+if no run fails, and enough runs reach the scenario and pass the checks that once failed. Other checks may be
+undecided, but one that raises makes the verdict UNKNOWN.
+
+A run needs 60 % of the recorded steps, and 100 runs with 30 different seeds have to reach the scenario. The
+search ends early when 100 seeds have reached it, and the last 300 such runs came no closer to the recording.
+It makes at most 2,000 runs, in 25 s of processor time. That becomes 150 s while runs are still missing, if
+more than an eighth reach the scenario.
+
+A failure that was recorded with seeded bugs is never called gone while all of those bugs are still switched
+on.
 """
 
 from __future__ import annotations

@@ -1,4 +1,18 @@
-"""Runs the user's shell commands on this machine: those of a fault with its probe, and `--load`."""
+"""Runs the user's shell commands on this machine: those of a fault with its probe, and `--load`.
+
+A probe is first asked for three seconds without a fault. If its answer changes meanwhile, as that of a clock
+or a counter does, it is not used. One that changes more slowly may pass for evidence by chance, most easily
+in a short run.
+
+The answer has to change by 1 s after the beginning command has returned. Commands also get these variables:
+
+    SPLITBRAIN_HOST, SPLITBRAIN_PORT, SPLITBRAIN_URL
+                         those of the endpoint. The URL has no password
+    SPLITBRAIN_NODE, SPLITBRAIN_NUMBER
+                         its name and number: `n1` and 1 for the first `--at`
+    SPLITBRAIN_PASSWORD  its password. Don't write that into a command, since commands are stored
+    SPLITBRAIN_GUEST     the name with which the run's tables and keys begin
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Keeps a process of clients to the endpoints that the user named."""
+"""Keeps a process of clients to the endpoints that the user named.
+
+MongoDB's driver is kept to its own member, and Redis clients follow no `MOVED`. An adapter that connects
+elsewhere from Python gets a `PermissionError`. A library that opens its sockets in C, or a command, can't be
+held back that way.
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,10 @@ hang up. When a statement times out, its connection is *abandoned*: it stays ope
 server answers or closes it. That also holds behind a pooler, which would hide the rest from us.
 
 `connection_limit.py` does the same for the calls of any adapter that never return.
+
+A commit that waits for a synchronous standby is not cancelled during a run, because that would show a write
+that no standby has. Meanwhile new connections only read, and their writes fail as `not sent`. If the system
+seems not to recover because we hold operations back, the run is UNKNOWN.
 """
 
 from __future__ import annotations

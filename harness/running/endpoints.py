@@ -2,6 +2,11 @@
 
 An *endpoint* is a URL that the user named. Its password is kept apart from it, so that printing or storing
 the endpoint is always safe.
+
+If the URL has a password, the command restarts itself at once, so that `ps` doesn't show it. An option of the
+URL is hidden too if its name, or a part of its value, mentions a password, secret, token, credential or
+private key. The token of temporary S3 credentials may also come from `AWS_SESSION_TOKEN`, unless
+`AWS_ACCESS_KEY_ID` names another key than the URL.
 """
 
 from __future__ import annotations

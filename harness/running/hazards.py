@@ -6,6 +6,24 @@ would include a new table. Each has a name, by which the system's owner can acce
 A *question* asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. Only a
 reply that proves it makes a hazard absent. So a question asks for something that an honest server always
 returns, such as a count, and an error or an empty reply is unknown.
+
+A run is refused if it could take more than three quarters of the free connections. If a hazard is unknown,
+what follows depends on whether an ordinary account can ask about it:
+
+    PostgreSQL      Refused: `publication`, `change-feed`, `event-trigger`, `connections`.
+    MariaDB, MySQL  Refused: `maybe-replica`, `connections`, `quota`.
+    Redis           Refused: `maybe-replica`. Only a remark: `memory-limit`, `connections`, `change-feed`.
+    etcd            Only a remark: `quota`.
+    MongoDB         Only a remark: `connections`, `change-feed`, `replica`.
+    S3              Refused: `object-lock`. Only a remark: `bucket-replication`, `change-feed`, `undeletable`.
+
+We stay out of the way, without `--accept`, in these cases:
+
+- On PostgreSQL, with one endpoint and no faults, our tables are unlogged if a publication or slot would get
+  them. Such a run says nothing about durability. If a crash or a failover empties the tables, we notice that,
+  and the run is UNKNOWN.
+- A replica of MariaDB, MySQL or Redis among the endpoints of a run is only read. The server is asked before
+  each write.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""An adapter for a running system: one node for each endpoint, and commands for its faults."""
+"""An adapter for a running system: one node for each endpoint, and commands for its faults.
+
+The system is expected to serve during an aimed fault as its adapter claims: etcd with a majority, and a
+database through some other endpoint. During any other fault, nothing is expected. After a fault without
+`end`, an endpoint that stays down makes the run UNKNOWN instead of INVALID, since you may have meant that.
+"""
 
 from __future__ import annotations
 

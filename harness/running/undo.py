@@ -2,6 +2,18 @@
 
 An *undo record* is written before the run changes anything, and deleted when nothing of it is left. Its
 process holds a lock on it, so a file without a lock is that of a run which has died.
+
+It is `$XDG_STATE_HOME/splitbrain/visits/NAME.json`, with these fields:
+
+    version              2
+    guest                the name with which the run's tables and keys begin
+    system, engine       the adapter that can remove the data or, for `splitbrain sql`, the engine
+    endpoints, settings  the run's URLs and settings
+    has_data, was_found  whether the run has data to remove, and whether any of that data was found
+    undo                 the ending command of each fault that may still be on
+    surroundings         the run's working folder and variables; absent in version 1
+
+`NAME.keys` beside it lists the keys that the run has used, as one JSON string in each line.
 """
 
 from __future__ import annotations

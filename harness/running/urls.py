@@ -1,4 +1,8 @@
-"""Turns a URL with a list of hosts into an endpoint for each."""
+"""Turns a URL with a list of hosts into an endpoint for each.
+
+A `mongodb+srv://` URL is resolved to such a list. PostgreSQL's list stays one endpoint, and libpq chooses
+among its hosts by `target_session_attrs`.
+"""
 
 from __future__ import annotations
 

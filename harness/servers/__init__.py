@@ -1,4 +1,56 @@
-"""Test an unmodified server with its own client library: subclass `Servers`. See docs/servers.md."""
+"""Test an unmodified server with its own client library: subclass `Servers`. docs/servers.md is the guide.
+
+Your adapter needs a method for each operation of its workloads:
+
+    register         `read(db, key)` returns an integer or `None`; `write(db, key, value)`;
+                     `cas(db, key, old, new)` returns whether it swapped
+    read-write       `read` and `write`
+    kv               `get`, `put`, `append`, `cas`, `delete`, on strings. `old` is `None` for an absent key
+    list-append, rw-register, long-fork
+                     `txn(db, key, steps)` returns the steps with their reads filled in. `key` names a group
+                     of transactions. Every group uses the same keys in its steps, so store each value under
+                     both `key` and the step's key
+    bank             `transfer(db, key, move)` with `{"from", "to", "amount"}`; `read(db, key, accounts)`
+                     returns each account's balance. Each `key` is a bank; balances begin at 0 and may be
+                     negative
+    set              `add(db, key, value)`; `final_read(db, key)` returns a list of all values
+    set-full         the same. `final_read` also serves the reads during the run, unless there is a
+                     `set_full_read`
+    predicates       `predicates_txn(db, key, steps)` returns the steps with their results.
+                     `splitbrain.servers.sql_rows.run_steps` sends them as SQL
+    queue            `enqueue(db, key, value)`; `dequeue(db, key)` returns a value, or `None` if it is empty;
+                     `final_dequeue = dequeue`
+    lock             `acquire(db, key)` returns whether it got the lock; `release(db, key)`; `read` and
+                     `write` of what it guards
+    any other        `f(db, key, value)`, with `_` for `-` in the name. A key or value that is `None` is left
+                     out
+    background-jobs  `submit(db, job)` puts the job with that name into the queue
+    watch            `put(db, key, value)` and `delete(db, key)` return the revision of the change, or `None`
+                     if there was nothing to delete. `watch(db, start=None)` yields `(revision, key, value)`
+                     for each change of a key under `watch/`, with `None` as the value of a deletion. It may
+                     raise `Compacted`
+    lease            `grant(db, key, ttl)` creates the key with a lease, and returns the lease's ID.
+                     `renew(db, key, lease)` returns whether the lease was still alive.
+                     `revoke(db, key, lease)` ends it. `leased_keys(db)` lists the keys under `lease/`, and
+                     must be linearizable
+    objects          subclass `splitbrain.servers.s3.S3Servers`, and give it `port`, `start`, and the
+                     `access_key` and `secret_key` that the server is started with
+
+What a method returns is recorded as the operation's result. If it returns `None`, the value that it was
+called with is recorded instead. If two of your workloads have an operation of the same name, put the
+workload's name in front: the workload `lock` calls `lock_read` rather than `read`.
+
+Each client has its own `db`, which is whatever `connect` returned. Keep a client's state, such as its locks
+and its open transaction, on that object. What your methods print goes to `nodes/clients.log` in the run's
+folder.
+
+If your queue delivers unacknowledged messages again, a dequeue that timed out can't have removed a message.
+Raise `Failed` for it in that case. Otherwise the checker excuses one lost message for each such timeout.
+
+To test a compose project with operations of your own, set `compose = "compose.yaml"` in your adapter, and
+leave out `start`. Clients then connect to the services that expose `port`, or to those that you name in
+`clients_use`.
+"""
 
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
 from .roles import ServerRole, fault, hook

@@ -100,6 +100,9 @@ def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> An
     It is called with a new connection to the fault's target, or with `on="leader"` to the leader. It is
     repeated while it raises or returns False. What it returns is kept as the fault's evidence. `role` is that
     of the clients by default.
+
+    If it never succeeds, the run is UNKNOWN. In a fault plan, the parameter `every` calls it again after that
+    many seconds.
     """
     if on not in ("any", "leader") or not (method is None or callable(method)):
         raise ValueError('write @maintenance or @maintenance(on="leader")')
@@ -124,14 +127,19 @@ class Handover(Client):
 
 
 class Servers(System):
-    """A cluster of unmodified servers. A subclass needs `port`, `start`, `connect` and the operations.
+    """The base class of adapters. It needs `port`, `start`, `connect` and a method for each operation.
 
-    An operation is a method named after it, such as `read(db, key)`, `write(db, key, value)` or
-    `cas(db, key, old, new)`. Returning means ok, raising `Failed` means fail, and any other exception or a
-    timeout means info: the outcome is unknown, and the session is replaced.
+    If such a method returns, its operation has succeeded. If it raises `Failed`, the operation certainly had
+    no effect. After any other exception, or a timeout, the outcome is unknown, and the client gets a new
+    connection.
 
-    `start`, `files`, `prepare` and `environment` run on the controller before anything starts. All other
-    methods run in a separate client process, a thread for each session, and may be `async`.
+    `start`, `files`, `prepare` and `environment` are called before anything starts, and only describe the
+    nodes. All other methods run in a separate process, with a thread for each client, and may be `async`.
+
+    An adapter can also set the attributes of `splitbrain.systems.System`, such as `settings`, `variations`
+    and `promises`. With `defaults` it chooses its own defaults for the options `on`, `faults`, `time_limit`,
+    `rate`, `concurrency`, `operation_timeout`, `workload_options` and `skip_idle`. splitbrain expects a
+    cluster to answer whenever a majority of its nodes is up; override `serves` if yours has another rule.
     """
 
     splitbrain_capabilities = (OWN_FILES, OWN_CLIENT, BUILDS, FOREIGN)
@@ -246,16 +254,29 @@ class Servers(System):
         """Return the term, or True, if this node believes that it leads. Faults can then aim at it."""
 
     def remove_node(self, db: Any, node: ServerNode) -> Any:
-        """Remove a node from the cluster, through another one. It must do no harm if it is repeated."""
+        """Remove a node from the cluster, through another one. It must do no harm if it is repeated.
+
+        The fault `membership` kills a node, calls this method, and empties the node's folder. With the
+        parameter `live` it kills the node only after the removal. At the end it calls `add_node` and starts
+        the node. Until the node is `ready` again, it may exit deliberately.
+        """
 
     def add_node(self, db: Any, node: ServerNode) -> Any:
         """Add a node again, before it is started with an empty folder. It may be repeated as well."""
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> Any:
-        """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run."""
+        """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run.
+
+        So does `inspection.rule_out(name, what, question)`, unless `question()` returns `Absent()`. The other
+        answers in `splitbrain.running.hazards` are `Present(harm)` and `Unknown(reason)`.
+        """
 
     def remove_guest(self, db: Any) -> Any:
-        """With `--at`, remove all that begins with `self.guest_prefix`. Raise `Failed` on a replica."""
+        """With `--at`, remove all that begins with `self.guest_prefix`. Raise `Failed` on a replica.
+
+        Without this method, `delete(db, key)` is called for each key of the run. If there is none either, the
+        verdict says what is left.
+        """
 
     def guest_names(self, db: Any) -> Any:
         """Return the keys or tables that begin with "splitbrain_", for `splitbrain clean`."""

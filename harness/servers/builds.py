@@ -3,6 +3,11 @@
 A build is a path on the hosts or an image. By default it is whatever the adapter's command finds on the PATH.
 The choice is kept among the settings of a run, so a campaign can vary it and a replay repeats it. The
 adapter doesn't see those settings.
+
+`--program`, `--image` and `--upgrade-to` don't affect a role that has an image of its own. To change that
+image, use the setting `server.image.ROLE`.
+
+An upgrade to the same program with the same arguments would test nothing, and is refused.
 """
 
 from __future__ import annotations

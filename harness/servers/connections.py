@@ -10,6 +10,14 @@ as failed instead if all of this holds:
   a session's event loop. Nothing tells for which operation such a thread, as that of a pool, is working;
 - its session had no open socket, and no *shared* socket was open, on which another thread may have sent the
   request. A socket is shared if it was opened outside of any session, or has outlived its session.
+
+splitbrain sees only what Python code writes to sockets. That matters if one operation uses two libraries: one
+in C, which sends a write, and then one in Python, whose connection is refused. The operation would be
+recorded as fail although it had an effect. In such a method, catch the refusal, and raise an error of your
+own after the `except` block.
+
+After a refused connection, or a `Failed` raised from a `ConnectionError`, the next operation calls `connect`
+again.
 """
 
 from __future__ import annotations

@@ -1,4 +1,18 @@
-"""The source of launches for the servers of an adapter (`runner/deployment.py`)."""
+"""The source of launches for the servers of an adapter (`runner/deployment.py`).
+
+With `netns` each node has a network namespace, with `ssh` a host, and with `local` a loopback address, which
+allows no network faults. Without root, an adapter's `user` only gives the server a non-zero uid.
+
+A test must not write to some other server by mistake. On `netns`, clients can reach nothing but the run's
+nodes. On `ssh` and `local`, splitbrain restricts Python code to the nodes' addresses, but it can't restrict a
+library written in C or a command that the adapter runs. A node refuses to start if something already listens
+on its port.
+
+The nodes' data is kept in `/var/tmp/splitbrain-*` until the run ends. No process, mount or firewall rule is
+left behind, even if splitbrain is killed with SIGKILL.
+
+If a server doesn't come up, its log and up to 32 MiB of its files are kept in `store/NAME/failed-start`.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,23 @@ No container engine is involved: `agent/servers/sandbox.py` or `container.py` ru
 files. They belong to the current user, except in the copy for containers, which has the image's owners.
 
 An image of buildah's store shares the files of its base with the cached image that is most like it.
+
+The reference of `--image` is usually `NAME:TAG`. splitbrain looks for it in Podman's or Docker's local store,
+and then in the registries that skopeo is configured for. Any other reference that skopeo accepts works too,
+such as `docker-archive:FILE` or `docker-daemon:NAME:TAG`.
+
+A tag can move, so each command looks it up again, and says what it pulls. An image is unpacked only once,
+into `~/.cache/splitbrain/images`. The run records the image's digest, so that a replay uses the very same
+image. If a stored run or a campaign names an image, it is fetched only when you pass `--allow REF`.
+
+- The adapter's commands replace the image's entry point. They run with the image's environment and as the
+  image's user. If that user is root, the adapter's `user` is taken instead.
+- If you are root, `runc` is installed and the adapter names no `user`, the server runs as a container.
+  Otherwise it runs under bubblewrap, where its user owns all files and can't switch to another user.
+- `node.folder` and `node.home` have the same paths inside the image as outside. Under bubblewrap, whatever
+  the server writes elsewhere is lost when it restarts. Before bubblewrap 0.11, the only other places that it
+  can write to are `/tmp`, `/var/tmp` and the image's volumes.
+- An image is not a security boundary, so run only images that you trust.
 """
 
 from __future__ import annotations

@@ -110,9 +110,17 @@ def roles_of(system: type[Servers]) -> dict[str, ServerRole]:
 
 
 def hook(event: Event, /, *, role: str = "") -> Callable[[Method], Method]:
-    """Make a method the `connect`, `form`, `ready` or `leads` of a role, by default that of the clients.
+    """Give a role its own `connect`, `form`, `ready` or `leads`, as the clients' role has.
 
-    A hook for "restarted" is called as `method(db)` after each restart, until it succeeds.
+        @hook("ready", role="worker")
+        def worker_is_ready(self, node):
+            return Path(node.folder, "started").exists()
+
+    A worker has no port to connect to, so this method gets the node. For a role with a port it gets a
+    connection.
+
+    A method marked with `@hook("restarted")` gets a connection after each restart of a node, for example to
+    unseal a vault. It is repeated until it succeeds.
     """
     if event not in get_args(Event):
         raise ValueError(f"@hook takes one of {', '.join(map(repr, get_args(Event)))}, not {event!r}")
@@ -179,6 +187,9 @@ def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damag
     The command is run on the fault's target, as the server is. With `stopped` the node is killed before, and
     started again when the fault ends. With `damages` it may then refuse to run, as on a bad disk. Mark
     another method with `@name.undo`, and its command is run when the fault ends.
+
+    The command has to exit with status 0 within 25 s, or the fault counts as having had no effect. Any
+    process that it leaves running is killed when the fault ends. The undo runs even if splitbrain is killed.
     """
     if not (method is None or callable(method)):
         raise ValueError('write @fault or @fault(role="NAME")')

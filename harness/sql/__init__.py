@@ -1,6 +1,15 @@
 """Finds out which anomalies each isolation level of a running SQL database allows: `splitbrain sql URL`.
 
-A *trial* is two or three small transactions and the order of their turns. The steps:
+A database that speaks the protocol of PostgreSQL or MySQL needs no code. For any other, subclass `Engine`,
+and run `splitbrain sql mine://ann@host/db --engine ./mine.py:Mine`:
+
+    class Mine(Engine):
+        name = "mine"
+
+        def connect(self, endpoint):
+            return my_driver.connect(endpoint.host, endpoint.port)
+
+For maintainers: a *trial* is two or three small transactions and the order of their turns. The steps:
 
 1. `database` connects, looks for hazards, creates a scratch table, and learns which levels and statements the
    engine has. `calibration` measures how slow they are.

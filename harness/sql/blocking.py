@@ -2,6 +2,15 @@
 
 The server is asked, if it can tell. Otherwise a statement counts as blocked once it has taken several times
 as long as the slowest kind of statement does alone.
+
+That time is the *patience*. The time limits:
+
+    patience           four times the slowest kind of statement, writes and commits included; at least 0.15 s,
+                       or 0.01 s in the later trials
+    a wait for a lock  eight times the patience; at least 2 s in MySQL
+    a statement that the server says is not blocked
+                       3 s more than the patience; then the trial doesn't count
+    any answer         30 s; then the statement is cancelled, and the command gives up
 """
 
 from __future__ import annotations

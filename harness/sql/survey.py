@@ -1,4 +1,16 @@
-"""Runs trials at each level of a database, counts their anomalies, and gives the verdict."""
+"""Runs trials at each level of a database, counts their anomalies, and gives the verdict.
+
+The known shapes are always tried, however short the time, and each gets three attempts to run as planned.
+With fewer `--trials` than there are shapes, a pass is UNKNOWN. Real time is not judged, so a stale read alone
+is no anomaly.
+
+A reader on a replica gets the strongest level that the replica offers. A hot standby of PostgreSQL offers
+only `REPEATABLE READ`, so beside serializable writers it shows the read-only anomaly.
+
+In `--json`, each of the `levels` of `sql` has `trials`, the definitions that `held`, and for each of its
+`anomalies` how often it was `seen`, whether it was `tried`, whether it is `forbidden` or `documented`, and
+its `witness`.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,10 @@
 """Witnesses: trials that show an anomaly, made small, repeated on a fresh table, and stored as runs.
 
 Beside its `run.json`, history, verdict and certificate, such a run has its script in `witness.sql`.
+
+Its `run.json` holds the engine, the URLs without passwords, the level, the trial and its script. The run is
+checked against the level's definition if the witness breaks that definition, and otherwise against
+`serializable`.
 """
 
 from __future__ import annotations

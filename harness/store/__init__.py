@@ -1,1 +1,30 @@
-"""The store: run directories on disk, and their index."""
+"""The store: run directories on disk, and their index.
+
+A verdict needs only the run's folder. The digests in `run.json` catch partial copies and careless edits, not
+forgery. Data never runs code by itself, and there is no prompt, since CI can't answer one.
+
+The fields of a line in a campaign's `runs.jsonl`, or in `explored.jsonl` (`run_journals.py`):
+
+    number                 decides the test and the seed
+    system, backend, workload, faults, seed, bugs, revision, started
+                           what was run
+    chased                 true for the seed's additional case, whose faults follow the serving node
+    verdict                `valid`, `invalid`, `unknown`, or `failed` if it could not run
+    kinds, findings, reason, causes
+                           what was found and to which finding it belongs, or why the run is unknown
+    where                  its run directory within the store, if it was kept
+    seconds, under_faults  how long it took, and for how many of those seconds a real run was under faults
+    functions              for each kind of operation of a simulated run, how often it was tried and how often
+                           it was ok
+    reached                the milestones of the system that a simulated run saw
+    repeated, divergence   whether its violation came back in a second run; how it differed in another process
+    nodes, states          of a simulated run: its size, and digests of the states that no earlier run of its
+                           test reached
+    broken, ended, steps, outcomes, coverage, case
+                           of a simulated run: violations, virtual nanoseconds, and counts. Only guided
+                           campaigns, up to 0.5.0, have `case`
+    away                   the host that a real run lost, if it did so each time
+    measured               the measurements that the test has bounds on
+    command, plan          only in `explored.jsonl`: what repeats a real run
+    runs                   how many runs the line stands for, in `explored.jsonl` or after `runs prune`
+"""

@@ -3,6 +3,22 @@
 A variable may aim a command or a driver at a cluster, and any variable may hold a secret. So the values of
 only some well-known ones are stored. Of each other one there is a short salted digest, which tells whether
 it has changed since.
+
+What `clean` does with each variable, when it runs an ending command:
+
+    PATH, HOME, KUBECONFIG, AWS_PROFILE, DOCKER_HOST, PGHOST, PGDATABASE and the like
+        uses the value that the run stored
+    a password
+        uses the current value
+    a variable of the terminal, such as TERM
+        uses the current value, which may differ unless the command names the variable
+    any other variable that the run had
+        checks that the value is unchanged. It may be a secret, so the run stored only a short digest
+    any other variable that the run lacked
+        leaves it out
+
+If a checked variable has changed, or the current context of `kubectl` or `docker`, `clean` shows the command
+and doesn't run it. Set the variable as it was, or add `--this-environment`.
 """
 
 from __future__ import annotations

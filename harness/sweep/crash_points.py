@@ -7,6 +7,15 @@ with a kill, which shows the points of recovery, and how long the server takes t
 Code that runs seldom has most of the bugs, so the points of maintenance and recovery come first, and calls
 that change names before those that write. A store that never syncs breaks at every point. So each fault first
 strikes at no point at all, as a control.
+
+The load lasts five seconds, of which the first half second is left out. File names that differ only by a
+number or a hash count as one name. The tiers:
+
+    1  the controls, and the harshest fault after each rename, deletion or truncation of data
+    2  that fault at the other steps
+    3  the other faults
+    4  text logs, such as `LOG.old.*`
+    5  faults whose control has failed
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""An adapter's `sweeps`: the user's own choice of an operation's rivals, and of what runs around it."""
+"""An adapter's `sweeps`: the user's own choice of an operation's rivals, and of what runs around it.
+
+    # operation: (its rivals, what runs afterwards, and optionally what runs before)
+    sweeps = {"withdraw": (["withdraw", "close"], ["balance"], ["open", "deposit"])}
+
+By default, the rivals of an operation are itself and those that share a key with it in the workload. After
+each trial they run once more, the readers before the writers, so that the history shows what was left behind.
+
+If the workload has no `model`, its final operations also run after each trial, so they must not change data.
+If the final operations name the workload's keys, or operations fail or do less on fresh keys, the trials use
+the workload's own keys in turn. The verdict then says so.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,25 @@
-"""Which faults are tried at which message, and in which tier: at each step, and in the recovery from one."""
+"""Which faults are tried at which message, and in which tier: at each step, and in the recovery from one.
+
+The tiers:
+
+    1  each operation against itself
+    2  lost messages and kills
+    3  other rivals, and stalls
+    4  one kind of hold with the rival on another key, on the same node, or both; and with rivals that seem to
+       share no data
+    5  a second fault at each step of the recovery from a first; the steps that only a new cluster has
+
+The rival goes to another node, if there is one. The held message is released once the rival has ended, or is
+blocked by a lock of the held operation. If the rival is blocked, fails or ends without its usual requests,
+the trial is repeated with a longer hold or a later start of the rival. Only roles that tolerate `kill` are
+killed. `--faults hold-request,kill` chooses columns.
+
+Which of several workers takes a job is chance. So a fault at a worker's write is tried until it has struck
+two of them, at most six times.
+
+A stall lasts just over `--lease`. Without that, it outlasts the operation's longest lease that is taken with
+Redis's `SET NX`, for up to 10 s or `--skip-idle`. Any other stall lasts just over 1 s.
+"""
 
 from __future__ import annotations
 

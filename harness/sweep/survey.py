@@ -3,6 +3,20 @@
 The *behaviour* of a call is the shape of its result, and its requests with the kinds of their replies. An
 operation is swept in the first state in which it shows each behaviour. It is also swept *at a limit*: at the
 last call that succeeds as earlier ones did, before a result changes, such as the last of three seats.
+
+The headings of the scenarios in the grid, and when an operation gets each:
+
+    withdraw                 on a fresh key
+    ship after create, pay   where its result, its requests or their replies first differ
+    post after post, post    at the last call before a result changes, such as the third of three allowed
+                             posts
+    bill on the second node  if that node sends other requests
+    bill, on a new cluster   if only the first call sends some write
+
+Of the workload's calls, 24 on a key are replayed, and about 100 in all. Three rounds of a loop of reads are
+steps, and 20 of a loop of writes. An operation gets up to 12 extra calls to reach a step that only some calls
+have, as when numbers are fetched in blocks. Periodic tasks are heard for about 5 s at rest, or for 15 s if a
+write is left unexplained.
 """
 
 from __future__ import annotations

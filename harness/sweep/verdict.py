@@ -1,6 +1,25 @@
 """The verdict of a sweep, as `explore --sweep --json` prints it.
 
 It is valid only if every cell is ok, and its reason then says what was struck and within which bounds.
+
+These problems make it UNKNOWN even then. Each is followed by its remedy:
+
+    bytes during an operation could not be read: TLS, a WebSocket, HTTP/2, another protocol
+        switch TLS off, or test that link with `splitbrain run`
+    a possible write came too seldom or too late to aim at, or only from a rival
+        let an operation cause it every time, or name its set-up
+    an operation always returned false, always got 4xx, or had one result and never wrote
+        name its set-up. If the operation is meant to have one result and write nothing, listing it in
+        `sweeps` is enough
+    a rival failed at every step
+        switch rate limits off
+    the program gave up on a held message before its rival had ended
+        lengthen its timeouts
+    a loop wrote more often than `survey.py` allows
+        give the operation fewer items
+
+`--resume` refuses if the options, the adapter or the files that it names have changed, but can't see changes
+to installed packages.
 """
 
 from __future__ import annotations

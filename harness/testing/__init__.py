@@ -1,15 +1,23 @@
-"""For one's own tests: simulated and real clusters, replay files, and histories from anywhere.
+"""Test a system or a history from your own tests.
 
     from splitbrain.testing import simulate
 
     def test_my_node_is_linearizable():
         simulate(MyNode, seeds=200)
 
-`replay` repeats a file that was kept, `deploy` runs a real cluster, `assert_consistent` checks a history.
-`cases` is a strategy for Hypothesis, and `simulate_case` runs what it draws.
-With pytest there are fixtures too: `simulator`, whose seeds are set on the command line, and `deployer`.
-docs/pytest.md is the guide. Each name is imported on first use, since pytest loads this package whenever
-it starts.
+`simulate` searches simulated runs, `deploy` makes one run on real processes, `replay` repeats a failure that
+you have kept, and `assert_consistent` checks a history. Each raises an `AssertionError` unless the verdict is
+VALID.
+
+With Hypothesis, draw simulated runs from the strategy `cases`, and pass each to `simulate_case`. Hypothesis
+then shrinks your own operations and settings together with the faults. Switch its `deadline` off, since some
+runs take a second. docs/examples/test_quorums.py is an example.
+
+Under pytest, the fixtures `simulator` and `deployer` take the same arguments as `simulate` and `deploy`.
+`simulator` also obeys the options `--splitbrain-seeds N` and `--splitbrain-replays DIR`, which are called
+`splitbrain_seeds` and `splitbrain_replays` in the ini file.
+
+For maintainers: each name is imported on first use, since pytest loads this package whenever it starts.
 """
 
 from __future__ import annotations

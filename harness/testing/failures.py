@@ -53,7 +53,7 @@ class NotLinearizable(NotConsistent):
 class NotDeterministic(SimulationFailure):
     """The same case ran differently twice, so that nothing that is found can be repeated.
 
-    `divergence` is the first step that differs, None where only the verdicts were seen to differ.
+    `divergence` is the first step in which the two runs differ. It is None if only their verdicts do.
     """
 
     def __init__(self, text: str, divergence: Divergence | None = None) -> None:

@@ -1,6 +1,9 @@
 """The pytest plugin: the fixture `simulator`, and its options. It is loaded whenever pytest starts.
 
 So it imports nothing here but pytest, which is there already.
+
+For the seeds, the command line overrides the call, and the call overrides the ini file. A call's `directory`
+overrides both.
 """
 
 from __future__ import annotations

@@ -1,4 +1,23 @@
-"""Workloads: which operations to run and which model decides them."""
+"""Workloads: which operations to run and which model decides them.
+
+To write your own, subclass `Workload`, and run it with `--workload ./mine.py:Reads`:
+
+    class Reads(Workload):
+        name = "reads"
+        summary = "one key, read over and over"
+        model = "register"
+        functions = ("read",)
+
+        def generator(self, options, random):
+            return gen.repeat({"f": "read", "key": "x"})
+
+The run limits the time and the rate, so the generator should never end. Take all random choices from
+`random`, so that a seed repeats them. Write each value only once: a stale read then shows which write it saw,
+and the check is much faster.
+
+If you subclass a built-in workload, it sends none of its unusual operations, since your code may rely on the
+shape of the usual ones. Pass `--workload-option mix=2` to get them.
+"""
 
 from .base import Workload
 

@@ -1,4 +1,17 @@
-"""Waiting for a cluster to recover, so that a workload's final reads show what it really kept."""
+"""Waiting for a cluster to recover, so that a workload's final reads show what it really kept.
+
+After the last fault, `set` and the queues retry a write on every client until it is acknowledged (12 s at
+most), leave the replicas 2 s to catch up, and only then read. Every client reads the set. They all read
+again, until they agree and have those last writes, or until the system's `recovery` has passed.
+
+An element that a final read lacks is:
+
+    lost-write        if no later read has it, and no client's last read. That is INVALID
+    missing-elements  if another read has it, but this was the client's last. That is INVALID, but on a
+                      running system UNKNOWN if some endpoint has the whole set
+    late-elements     if another read has it, and the client has read again. That is VALID, unless the
+                      adapter's own `promises`, or `--promise`, name `linearizable`
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,30 @@
 
 Most bugs of a store need no fault, but an operation that its author did not think of. Usual operations have
 to stay the most, since races need many of them on a few keys, and since they keep a history quick to check.
+
+The unusual operations of each workload:
+
+    register, read-write, kv, lin-kv
+                 a few in a row on a retired key, on one that was never used, or on one that begins with
+                 another; the same few values again and again, 0 among them; a cas with a wrong guess; an
+                 append that is sent again
+    list-append, rw-register, txn-*
+                 transactions of dozens of steps; long lists; keys that were retired long ago
+    bank         a transfer to the same account; a bank that was retired long ago
+    predicates   a deleted row that is inserted again; a write before the first read
+    queue        a message that equals an earlier one. The queue also fills and runs empty in turn, each time
+                 further
+    objects      a cas that names another object; one body under two keys
+    watch, lock  keys that begin with other keys
+    lease        leases that live two and three times as long as the others
+    kafka        logs of up to 256 messages, and polls of retired ones
+    jobs         one line of input, many, or the same ones twice
+
+Transactions are otherwise drawn as Elle draws them. They have one to four steps, may use a key several times,
+and may write it without reading it. The first key is used twice as often as the second, and so on.
+
+The share of reads varies with the seed, and within a run: some stretches are nearly all reads, and others
+mostly writes.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Finds the parts of the key that no plain name gives away: a value is read where it was written."""
+"""Finds the parts of the key that no plain name gives away: a value is read where it was written.
+
+A field is taken as the key if that holds beyond a chance of one in a thousand.
+"""
 
 from __future__ import annotations
 

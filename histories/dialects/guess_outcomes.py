@@ -2,6 +2,15 @@
 
 A word that is not understood gets the meaning `error`, under which the operation may or may not have
 happened. That invents no violation. It could hide one, so such a word also gets a `Question`.
+
+Whether a cas matched, and whether a read found a value, is taken from the data if they are clear and no other
+field tells it. A remark says so. A flag may be spelled `true`, `True`, `TRUE`, `t`, `yes` or 1. Writes are
+never dropped on such evidence alone, because writes that vanish may be the bug.
+
+An error such as `key not found`, or the status 404, means that a read found no value; `--null null` says that
+it doesn't. A timeout or a lost connection means that the outcome is unknown, and so does a bare `"ok": false`
+on a write. Any other error, such as `not leader` or the status 503, may be a refusal. It counts as a timeout,
+but a pass must also hold if it was a refusal. If a read saw such a write, the verdict asks which it is.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A reading as a TOML file, which `check --show-reading` prints and `--reading` takes.
+r"""A reading as a TOML file, which `check --show-reading` prints and `--reading` takes.
 
 version = 1
 
@@ -9,6 +9,56 @@ value = { put = "argument", get = "result" }
 
 [outcomes.ok]
 false = { put = "info", get = "absent" }
+
+What the file leaves out is still guessed. A field is named by its path, such as `"Input.Key"` or `"args.0"`.
+A role or a meaning is one word, or a table with a word for each function. The roles in `[fields]`, with the
+options that are their short forms:
+
+    client                who ran the operation; it pairs an invocation with its completion
+                          (`--map process=F`)
+    start, end, duration  when a whole operation ran; without an end, it may or may not have happened
+                          (`--map start=F,end=F`)
+    event, time           whether the record is an invocation or a completion, and when
+                          (`--map type=F,time=F`)
+    function              which operation it is; `function-event` is for words such as `put_start`
+                          (`--map f=F`)
+    key                   which object it is about; several fields make one key (`--map key=F+G`)
+    argument              what was written; several fields make one object (`--map value=F`)
+    expected              what a cas compares with (`--map expected=F`)
+    compared              what a cas found; it matched if that is what it expected
+    result                what was returned; `value` is both argument and result (`--map result=F`)
+    previous              the value that a write replaced, or that a delete or a cas found; of an increment,
+                          the total before it (`--map previous=F`)
+    total                 the total after an increment (`--map total=F`)
+    exchange              the argument in an invocation, and the previous value in its completion
+                          (`--map previous=F`)
+    version               the version that a put expects, or that a get returns (`--map version=F`)
+    if-absent             that a put succeeds only if the key has no value (`--map if-absent=F`)
+    outcome, error        how it ended, as a word, a flag or a count (`--map
+                          outcome=F,applied=F,found=F,unknown=F,error=F`)
+    mark                  one of splitbrain's own marks, such as `final`
+    none                  nothing about the data (`--ignore F`, or `--ignore FUNCTION:F`)
+
+`[outcomes.FIELD]` gives each word of a field its meaning. `""` is an empty or missing field, and `"*"` any
+other word. The short form is `--rename WORD=MEANING`, `FIELD:WORD=MEANING` or `FUNCTION:FIELD:WORD=MEANING`,
+with `\,` for a comma.
+
+    invoke    began
+    skip      is none: the record is left out
+    info      may or may not have happened
+    fail      did not happen
+    absent    found no value
+    mismatch  compared unequal, and changed nothing
+    error     is as for `info`, unless another field says more
+    ok        happened
+
+If fields disagree, the meaning that is higher in this table holds. But `false`, 0 and an empty field yield to
+an `error`, since a Go function that fails returns such zero values beside its error.
+
+`[functions]` renames functions, as `--rename Put=put` does. `skip` leaves one out, and `put-if-absent` is a
+cas from null. `[units]` gives a time or a duration its unit: `s`, `ms`, `us` or `ns`. Units are otherwise
+taken from names such as `latency_ms`, and from the size of times since 1970. They matter for durations,
+leases and pages.
 """
 
 from __future__ import annotations

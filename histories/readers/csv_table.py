@@ -3,6 +3,21 @@
 Separators are commas, semicolons, tabs or bars. Titles above the header, empty rows and rulers are skipped.
 A cell is parsed as JSON, falling back to text. Empty cells and NULL are null (`cells.py`). Spaces are
 significant only inside quotes.
+
+A row without a start, or with an answer and no end, is an error, and so is a doubled column. Rows may stand
+in any order.
+
+- Times are numbers, or dates such as `2024-01-31T23:59:58.125Z`, `31.01.2024 23:59:58` and
+  `Jan 31, 2024 11:59:58 PM`.
+- Numbers may have thousands separators or a decimal comma, and `7.0` is `7`. The table's other numbers decide
+  whether `1,200` is 1200 or 1.2. If they don't, it is 1.2 in a table whose cells are separated by semicolons,
+  and 1200 in any other. A remark says how it was read.
+- Strings keep the spaces inside their quotes. Two spellings of a number, such as `1.1` and `1.10` or `1` and
+  `"1"`, count as different if the history has writes of both, or uses both to name keys or clients.
+- An operation that never returned may have a placeholder instead of an empty end. One kind is an end of 0 or
+  less that lies before the start. The other is an end far in the future: later than the last start by a
+  million times the span of all starts. For typical placeholders, such as 999999 and 2^31 - 1, a thousand
+  times is enough.
 """
 
 from __future__ import annotations

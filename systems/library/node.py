@@ -1,4 +1,4 @@
-"""`Library`: a node that hosts an unmodified Python library. docs/programs.md is the guide."""
+"""`Library`: a node that hosts an unmodified Python library. docs/simulation.md is the guide."""
 
 from __future__ import annotations
 

@@ -1,4 +1,15 @@
-"""A load balancer over servers that are watched by heartbeats; no request is lost or carried out twice."""
+"""A load balancer over servers that are watched by heartbeats; no request is lost or carried out twice.
+
+Its setting `policy` is `weighted` (the default), `random`, `round-robin` or `least-loaded`.
+
+    splitbrain run load-balancer --setting policy=round-robin
+
+The balancer logs which server it chose, and retries only that server, because a silent server may have
+executed the request. A server logs each result and repeats it on a retry. After 0.3 s without a heartbeat a
+server is ejected, and it is readmitted with its old weight.
+
+Each request must be carried out exactly once, and each server must get about its fair share of them.
+"""
 
 from .system import LoadBalancer
 

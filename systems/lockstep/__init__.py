@@ -1,4 +1,4 @@
-"""Runs a program in any language as a node, one step at a time. docs/lockstep.md describes the protocol."""
+"""Runs a program in any language as a node, one step at a time. See docs/reference/formats.md."""
 
 from .node import Lockstep
 

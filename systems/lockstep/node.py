@@ -34,7 +34,12 @@ _IDLE: dict[tuple[Path, tuple[str, ...]], list[Process]] = {}
 
 
 class Lockstep(External):
-    """A node in any language: a program that reads an event a line and answers each with its effects."""
+    """A node in any language: a program that reads an event a line and answers each with its effects.
+
+    `build` runs once in each worker process, so use a tool that skips what is up to date. `bisect` needs it
+    to build other revisions. The program is not copied to SSH hosts, so it has to exist there under the same
+    path.
+    """
 
     splitbrain_capabilities = (OWN_PROCESS,)
 

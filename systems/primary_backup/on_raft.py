@@ -2,6 +2,12 @@
 
 All its members watch the storage servers, and their leader decides. A decision is a log entry, and a stale
 one changes nothing, so two leaders can't name two primaries for one view.
+
+    splitbrain run primary-backup-on-raft
+
+A view change is a log entry, so a deposed leader can't name a primary. Client operations never touch Raft.
+
+Runs are checked for linearizability and Raft's invariants. It has no seeded bugs of its own.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,26 @@
 """Raft (Ongaro & Ousterhout 2014; Ongaro's thesis of the same year), replicating any state machine.
 
-A server is one object, `RaftNode`. Its class is assembled from one class for each part of the protocol, and
-all of them share its state. A part inherits from those whose methods it calls: `Election(Replication)` means
-that elections use replication, and not that they are a kind of it. In reading order, each after what it uses:
+`raft` has pre-vote, index or lease reads, client sessions, snapshots and membership changes. Each rule is a
+method that cites its section of the paper.
+
+    splitbrain run raft --workload list-append --setting reads=lease
+    splitbrain replay tests/replays/raft-figure-8.json --narrative
+
+1. A server that hears no leader asks for pre-votes, then for votes. Each server votes once a term, durably,
+   and only for a log at least as new as its own.
+2. An entry of the leader's own term that a majority has on disk is committed, with all entries before it.
+3. A follower whose log differs is rolled back to the last common entry, and sent entries or a snapshot.
+4. A read waits until a majority confirms the leader, or relies on the leader's lease. Leases need clocks that
+   drift by at most 20 % and do not jump.
+
+Runs are checked for linearizability, and for the safety properties of the Raft paper, such as that a term has
+only one leader. The system has to answer within 3 s while a majority is connected. The seeded bugs
+`commit-old-term` and `no-leader-noop` show only together.
+
+For maintainers: a server is one object, `RaftNode`. Its class is assembled from one class for each part of
+the protocol, and all of them share its state. A part inherits from those whose methods it calls:
+`Election(Replication)` means that elections use replication, and not that they are a kind of it. In reading
+order, each after what it uses:
 
     node.py           first its heading, which lists every message and note
     log.py            the log in memory

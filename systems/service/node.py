@@ -1,4 +1,4 @@
-"""`Service`: a node that runs an unmodified Python program. docs/programs.md is the guide."""
+"""`Service`: a node that runs an unmodified Python program. docs/simulation.md is the guide."""
 
 from __future__ import annotations
 

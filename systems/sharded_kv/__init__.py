@@ -1,9 +1,17 @@
-"""A sharded key-value store whose shards move between replica groups while it serves.
+"""A store that spreads twelve shards over groups of Raft replicas, and moves them while clients use them.
 
-- `placement.py`: the assignment of shards to groups
-- `shard_map.py`: that assignment, replicated by Raft
-- `shards.py`: a group's state machine, with the shards that it serves and those that it is handing over
-- `replica.py`: a server of a group, which serves its keys and hands shards over
+The map of the shards is replicated too.
+
+    splitbrain run sharded-kv --faults move-shards
+
+1. Each group owns equally many shards, give or take one.
+2. A group adopts a new map by a log entry. From then on, it no longer changes the shards that it loses.
+3. It resends each shard until the new owner has logged it, then deletes it. Each shard counts its moves, so
+   that an old copy which arrives late is recognised.
+4. A shard takes its record of answered requests along, so a client's retry has no second effect.
+
+Runs are checked for linearizability, one owner for each shard, balanced placement, and Raft's invariants in
+every group.
 """
 
 from .system import ShardedKv

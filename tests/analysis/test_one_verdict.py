@@ -15,7 +15,7 @@ from splitbrain.analysis.options import CheckOptions
 from splitbrain.main import main
 from splitbrain.testing import Inconclusive, NotConsistent, assert_consistent, assert_linearizable
 
-DOCS = Path(__file__).parents[2] / "docs"
+RECIPES = (Path(__file__).parents[1] / "histories" / "recipes.md").read_text().partition("## Readings")[0]
 
 
 def operation(process, f, asked, answer, start=None, end="ok"):
@@ -53,17 +53,10 @@ OWN = {
 }
 DOCUMENTED = {
     name: sample
-    for page in ("histories.md", "isolation.md", "verdicts.md")
-    for name, sample in re.findall(r"```text file=(\S+)\n(.*?)```", (DOCS / page).read_text(), re.DOTALL)
+    for name, sample in re.findall(r"```text file=(\S+)\n(.*?)```", RECIPES, re.DOTALL)
     if not name.startswith("report/")  # the parts of one history
 }
-FLAGS = dict(
-    re.findall(
-        r"^\$ splitbrain check (\S+) (--(?:map|rename) .*)$",
-        (DOCS / "histories.md").read_text(),
-        re.MULTILINE,
-    )
-)
+FLAGS = dict(re.findall(r"^\$ splitbrain check (\S+) (--(?:map|rename) .*)$", RECIPES, re.MULTILINE))
 """What some samples need to be read at all."""
 SAMPLES = {**DOCUMENTED, **{name: text(lines) for name, (_, lines) in OWN.items()}}
 

@@ -1,4 +1,4 @@
-"""Each row of docs/databases.md has its verdict on the real server. CI runs five; the others are nightly."""
+"""Each run that an adapter lists has its verdict on the real server. CI runs five; the others are nightly."""
 
 import re
 import shutil
@@ -12,8 +12,8 @@ from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
 
 DOCS = Path(__file__).parents[2] / "docs"
-ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|\*\*invalid\*\*: .*?`(.+?)`)", re.MULTILINE)
-ROWS = ROW.findall((DOCS / "databases.md").read_text(encoding="utf-8"))
+ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|invalid: .*?`(.+?)`)", re.MULTILINE)
+ROWS = ROW.findall((DOCS / "reference/catalog/databases.md").read_text(encoding="utf-8"))
 IN_CI = (
     "etcd --faults partition,kill,pause,power-cut ",
     "etcd --setting serializable=true ",

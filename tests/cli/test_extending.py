@@ -1,9 +1,8 @@
-"""What docs/extending.md says: its code is where it says, its commands do what it promises."""
+"""The examples of extensions in docs/examples: their commands do what they say."""
 
 import json
 import re
 import shlex
-import textwrap
 import tomllib
 from pathlib import Path
 
@@ -12,20 +11,34 @@ import pytest
 from splitbrain.systems.promise import NodeNote, Run
 
 REPOSITORY = Path(__file__).parents[2]
-CHAPTERS = (REPOSITORY / "docs" / "extending.md").read_text()
-BLOCK = re.compile(r"(?:<!-- (?P<file>\S+) -->\n)?```(?P<language>\w+)\n(?P<text>.*?)```", re.DOTALL)
-BLOCKS = [found.groupdict() for found in BLOCK.finditer(CHAPTERS)]
-MODELS = (REPOSITORY / "docs" / "models.md").read_text()
-COMMANDS = [block["text"].strip() for block in BLOCKS if block["language"] == "sh"]
-
-VOLATILE, COUNTER, FORGETFUL, EARLY, PRIMARY, PROMISE, HOT_KEY, CHECK, FREEZE, PLANNED, LISTED = COMMANDS
+VOLATILE = "splitbrain run docs/examples/volatile.py:Volatile --faults kill --time-limit 4"
+COUNTER = "splitbrain run docs/examples/counter.py:Counters --faults kill --time-limit 8"
+FORGETFUL = "splitbrain run docs/examples/counter.py:Counters --bug forgetful --faults kill --time-limit 4"
+EARLY = "splitbrain run docs/examples/counter.py:Counters --bug early-answer"
+PRIMARY = "splitbrain run primary-backup --faults kill,partition --time-limit 12"
+PROMISE = (
+    "splitbrain run paxos --promise docs/examples/few_ballots.py:FewBallots --faults kill --time-limit 8"
+)
+HOT_KEY = "splitbrain run raft --workload docs/examples/hot_key.py:HotKey --faults none --time-limit 2"
+CHECK = "splitbrain check --model docs/examples/counter_model.py:Counter docs/examples/counter.jsonl"
+FREEZE = (
+    "splitbrain run raft --nodes 3 --faults kill,docs/examples/freeze_leader.py:FreezeLeader --time-limit 16"
+)
+PLANNED = (
+    "splitbrain run raft --nodes 3 --plan docs/examples/plans/freeze-leader.json --allow"
+    " docs/examples/freeze_leader.py"
+)
+LISTED = "splitbrain workloads"
+MAXIMUM = (
+    "splitbrain check --model docs/examples/max_register.py:MaxRegister docs/examples/max_register.jsonl"
+)
 
 cluster = [pytest.mark.cluster, pytest.mark.timeout(120)]
 
 
 @pytest.fixture
 def typed(splitbrain):
-    """Type a command of the chapters where they say it runs."""
+    """Type a command in the root of the clone."""
 
     def type_in(command, *more):
         name, *arguments = shlex.split(command)
@@ -43,24 +56,18 @@ SIMULATED = ("--on", "sim", "--rate", 60, "--seed", 1)
 """Most commands are typed with these: the same run, without waiting for a real cluster."""
 
 
-@pytest.mark.parametrize("number", range(len(BLOCKS)))
-def test_every_block_of_code_stands_in_the_example_that_it_names(number):
-    block = BLOCKS[number]
-    if block["language"] == "sh":
-        assert block["text"].count("\n") == 1
-        return
-    assert block["file"] is not None
-    wanted = block["text"].splitlines()
-    lines = (REPOSITORY / block["file"]).read_text().splitlines()
-    # A chapter shows a member without the indentation of its class, or the comma of its list.
-    windows = (textwrap.dedent("\n".join(lines[at : at + len(wanted)])) for at in range(len(lines)))
-    assert any(window.rstrip(",").splitlines() == wanted for window in windows)
-
-
-def test_a_command_that_an_example_names_for_itself_is_one_of_the_chapters():
+def test_a_command_that_an_example_names_for_itself_is_tested_here():
     for path in (REPOSITORY / "docs" / "examples").glob("*.py"):
         for command in re.findall(r"^ *(splitbrain .*)$", path.read_text(), re.MULTILINE):
-            assert command in COMMANDS or command in MODELS, path.name
+            assert command in (VOLATILE, COUNTER, PROMISE, HOT_KEY, CHECK, FREEZE, MAXIMUM), path.name
+
+
+def test_the_model_refutes_a_maximum_that_went_down(typed, tmp_path):
+    assert typed(MAXIMUM).code == 1
+    *_, history = shlex.split(MAXIMUM)
+    right = tmp_path / "right.jsonl"
+    right.write_text((REPOSITORY / history).read_text().replace('"read", "value": 3', '"read", "value": 5'))
+    assert typed(MAXIMUM.replace(history, str(right))).code == 0
 
 
 def test_the_model_refutes_a_counter_that_goes_back_and_accepts_it_up_to_there(typed, tmp_path):
@@ -120,7 +127,7 @@ class TestOnProcesses:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", [COUNTER, PROMISE, PRIMARY], ids=["counter", "paxos", "primary-backup"])
-def test_the_systems_of_the_chapters_keep_their_promises(command, typed):
+def test_the_systems_of_the_examples_keep_their_promises(command, typed):
     ended = typed(command, *SIMULATED)
     assert ended.code == 0, ended.verdict.get("reason")
 
@@ -179,7 +186,7 @@ def test_a_plan_finds_its_fault_beside_itself_and_is_replayed_from_another_direc
     assert record_of(second)["spec"] == record_of(first)["spec"]
 
 
-def test_the_last_chapter_lists_what_there_is(typed):
+def test_the_built_in_workloads_are_listed(typed):
     assert {"kv", "register"} <= {row["name"] for row in typed(LISTED).verdict["workloads"]}
 
 

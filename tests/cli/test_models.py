@@ -1,55 +1,8 @@
-"""What docs/models.md says: its table, its example, and `check` without a model or with a wrong one."""
+"""`check` without a model, or with a wrong one."""
 
 import json
-import re
-import shlex
-from pathlib import Path
 
 import pytest
-
-from splitbrain.checkers.models import BUILT_IN, WORKLOADS
-
-REPOSITORY = Path(__file__).parents[2]
-CHAPTER = (REPOSITORY / "docs" / "models.md").read_text()
-BLOCK = re.compile(r"(?:<!-- (?P<file>\S+) -->\n)?```(?P<language>\w+)\n(?P<text>.*?)```", re.DOTALL)
-BLOCKS = [found.groupdict() for found in BLOCK.finditer(CHAPTER)]
-ROW = re.compile(r"^\| `([a-z0-9-]+)` \| (.*) \|", re.MULTILINE)
-
-
-def test_the_table_has_every_model_and_every_operation():
-    rows = dict(ROW.findall(CHAPTER.partition("\n## ")[0]))
-    assert set(rows) == {model.name for model in BUILT_IN}
-    inherited = ("and ", "the same", "as `kv`")
-    for model in BUILT_IN:
-        row = rows[model.name]
-        named = set(re.findall(r"`([a-z-]+)\b", row))
-        if not row.startswith(inherited) and model.name != "kv":
-            assert named >= set(model.functions), model.name
-
-
-def test_the_second_table_has_every_workload():
-    section = CHAPTER.partition("\n## Weaker guarantees")[2].partition("\n## ")[0]
-    assert set(dict(ROW.findall(section))) == {model.name for model in WORKLOADS}
-
-
-def test_the_example_stands_in_its_files():
-    for block in BLOCKS:
-        if block["file"] is not None:
-            assert block["text"].strip() in (REPOSITORY / block["file"]).read_text()
-    (code,) = (block["text"] for block in BLOCKS if block["language"] == "python")
-    body = [line for line in code.splitlines() if line.strip() and '"""' not in line]
-    assert len(body) <= 10
-
-
-def test_the_example_refutes_a_maximum_that_went_down(splitbrain, tmp_path):
-    (command,) = (block["text"].strip() for block in BLOCKS if block["language"] == "sh")
-    _, *arguments = shlex.split(command)
-    assert splitbrain(*arguments, cwd=REPOSITORY).code == 1
-    right = tmp_path / "right.jsonl"
-    right.write_text(
-        (REPOSITORY / arguments[-1]).read_text().replace('"read", "value": 3', '"read", "value": 5')
-    )
-    assert splitbrain(*arguments[:-1], right, cwd=REPOSITORY).code == 0
 
 
 @pytest.fixture

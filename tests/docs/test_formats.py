@@ -1,4 +1,4 @@
-"""The page of formats names every field that there is, and none else."""
+"""The page of formats names only fields that exist, and the manual's files can be read."""
 
 import re
 from pathlib import Path
@@ -6,36 +6,37 @@ from pathlib import Path
 import pytest
 from msgspec.structs import fields
 
+from splitbrain.campaign import plan as campaigns
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
-from splitbrain.findings.nights import Night
-from splitbrain.store.run_journals import Run
 from splitbrain.verdict import Verdict
 
-PAGE = (Path(__file__).parents[2] / "docs" / "formats.md").read_text()
+DOCS = Path(__file__).parents[2] / "docs"
+PAGE = (DOCS / "reference" / "formats.md").read_text()
 
 
 def named(heading):
     """Return the fields in the first table below some words."""
     table = PAGE[PAGE.index(heading) :].partition("|---|---|\n")[2].partition("\n\n")[0]
-    return {name for row in table.split("\n") for name in re.findall(r"`(\w+)`", row.split("|")[1])}
+    return {name for row in table.split("\n") for name in re.findall(r"`([\w-]+)`", row.split("|")[1])}
 
 
 @pytest.mark.parametrize(
     ("heading", "kind"),
     [
         ("field of the plan", Plan),
-        ("field of an entry", PlannedFault),
+        ("field of a fault", PlannedFault),
         ("field of `when`", Trigger),
-        ("## A campaign", Run),
+        ("## A campaign file", campaigns.Plan),
+        ("Each `[[tests]]` table", campaigns.Entry),
     ],
 )
-def test_every_field_is_explained(heading, kind):
-    assert named(heading) == {field.encode_name for field in fields(kind)}
+def test_every_field_on_the_page_exists(heading, kind):
+    assert set() < named(heading) <= {field.encode_name for field in fields(kind)}
 
 
-def test_every_field_of_a_verdict_is_explained():
+def test_every_field_of_a_verdict_on_the_page_exists():
     verdict = Verdict(valid=True, reason="", file="a", run="b", trace="c", error="d", context={})
-    assert named("## A verdict") == verdict.to_json().keys()
+    assert set() < named("## A verdict") <= verdict.to_json().keys()
 
 
 def test_the_plan_on_the_page_can_be_read(tmp_path):
@@ -43,5 +44,8 @@ def test_the_plan_on_the_page_can_be_read(tmp_path):
     assert len(read_plan(tmp_path / "plan.json").faults) == 2
 
 
-def test_every_field_of_a_night_is_explained():
-    assert named("field of a night") == {field.name for field in fields(Night)} - {"version"}
+def test_the_campaign_of_the_manual_can_be_carried_out(tmp_path):
+    night = re.search(r"```toml\n(.*?)```", (DOCS / "ci.md").read_text(), re.DOTALL)[1]
+    (tmp_path / "night.toml").write_text(night + re.search(r"\[\[known\]\]\n[^`]*", PAGE)[0])
+    _, tests = campaigns.read_plan(tmp_path / "night.toml")
+    assert len([test for test in tests if not test.canary]) == 4

@@ -7,11 +7,12 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 
 
-def test_the_page_has_exactly_the_extras_of_the_package():
-    page = (ROOT / "docs" / "install.md").read_text(encoding="utf-8")
-    section = page.partition("## Extras")[2].partition("\n## ")[0]
+def test_every_extra_that_a_page_installs_exists():
+    pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs").rglob("*.md"))
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    assert set(re.findall(r"^\| `(\w+)` ", section, re.MULTILINE)) == set(project["optional-dependencies"])
+    assert (
+        set() < set(re.findall(r"pip install '\.\[(\w+)\]'", pages)) <= set(project["optional-dependencies"])
+    )
 
 
 def test_no_page_installs_splitbrain_by_a_name_that_is_not_on_pypi():

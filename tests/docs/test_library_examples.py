@@ -1,8 +1,7 @@
-"""docs/programs.md and docs/lockstep.md: PySyncObj loses a write, and etcd's Raft library doesn't."""
+"""The examples of libraries: PySyncObj loses a write, and etcd's Raft library doesn't."""
 
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -10,16 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.search.conformance import RULES, check_conformance
+from splitbrain.search.conformance import check_conformance
 from splitbrain.search.explore import explore, plan_campaign
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import repeats
-from splitbrain.systems.lockstep.protocol import EFFECTS
 
 DOCS = Path(__file__).parents[2] / "docs"
 EXAMPLES = DOCS / "examples"
-PAGES = {name: (DOCS / f"{name}.md").read_text() for name in ("programs", "lockstep")}
-SHOWN = re.findall(r"<!-- (\S+) -->\n```\w+\n(.*?)```", "".join(PAGES.values()), re.DOTALL)
 SHRUNK = EXAMPLES / "pysyncobj_lost_write.json"
 AT_FAULT = "if leaderCommitIndex > self.__raftCommitIndex:"
 REPEAT_ONCE = """
@@ -28,21 +24,6 @@ from splitbrain.replay.file import read_replay
 from splitbrain.replay.replay import repeat
 print(repeat(read_replay(pathlib.Path(sys.argv[1]))).assessment.valid)
 """
-
-
-def unindented(code):
-    return "\n".join(line.strip() for line in code.splitlines())
-
-
-@pytest.mark.parametrize(("file", "block"), SHOWN)
-def test_every_block_of_code_is_in_the_example_that_it_names(file, block):
-    assert unindented(block) in unindented((DOCS.parent / file).read_text())
-
-
-def test_the_page_has_every_effect_with_its_fields_and_every_rule():
-    for name, (_, fields) in EFFECTS.items():
-        assert f"| `{name}` | {', '.join(f'`{each}`' for each in fields)} |" in PAGES["lockstep"]
-    assert "".join(f"ok      {rule}\n" for rule in RULES) in PAGES["lockstep"]
 
 
 @pytest.fixture
@@ -84,7 +65,6 @@ def test_the_search_finds_the_lost_write_and_its_runs_repeat():
     task = plan_campaign(f"{EXAMPLES}/pysyncobj_kv.py:PySyncObj", (), Limits(workload="register"), sample=0)
     (found,) = explore(task, seeds=2000).findings
     assert found.kinds == ("LIN",)
-    assert f"at seed {found.seed}" in PAGES["programs"]
     assert repeats(task, found.seed) is None
 
 

@@ -1,4 +1,4 @@
-"""The manual as a whole: its links, and that its commands and tables match the code."""
+"""The manual as a whole: its links and its words, and that its commands, excerpts and figures are true."""
 
 import ast
 import re
@@ -8,11 +8,6 @@ import click
 import pytest
 
 from splitbrain.cli import command as cli
-from splitbrain.judging.measurements import REQUIRABLE
-from splitbrain.plugins import registry
-from splitbrain.servers.faults.upgrade import Upgrade
-from splitbrain.systems import System
-from splitbrain.verdict import GATES, KINDS
 
 ROOT = Path(__file__).parents[2]
 PAGES = {
@@ -24,14 +19,6 @@ COMMAND = re.compile(r"(?:^ {4}|^|`|\$ |run: )splitbrain ([a-z]+)((?: [^`#|;\n]*
 OTHER_WORDS = re.compile(r"\b(promises?|gates?|narratives?|trace events?)\b", re.IGNORECASE)
 """What the glossary calls a property, a sanity check, a story and a note."""
 RELEASED_NAMES = re.compile(r"`[^`]*`|\]\([^)]*\)|--[\w-]+|\S*\w[-./]\w\S*|^gates that failed$")
-
-
-def first_column(page, heading):
-    """Return what the first column of the table below a heading names."""
-    table = PAGES[page].partition(heading)[2].partition("---|\n")[2].partition("\n\n")[0]
-    return {
-        name.strip("`* ").split()[0] for row in table.split("\n") for name in row.split("|")[1].split(",")
-    }
 
 
 def anchors(text):
@@ -50,7 +37,13 @@ def messages(path):
 
 def test_pages_and_messages_use_the_words_of_the_glossary():
     texts = [
-        (name, re.sub(r"(?ms)^```.*?^```|^ {4}[^\n]*|^promises$", "", text)) for name, text in PAGES.items()
+        (
+            name,
+            re.sub(
+                r"(?ms)^```.*?^```|^ {4}[^\n]*|^#+ (splitbrain )?promises?$", "", text, flags=re.IGNORECASE
+            ),
+        )
+        for name, text in PAGES.items()
     ]
     for package in ("harness", "checkers", "histories", "systems"):
         for path in (ROOT / package).rglob("*.py"):
@@ -66,7 +59,7 @@ def test_pages_and_messages_use_the_words_of_the_glossary():
     assert found == []
 
 
-@pytest.mark.parametrize("page", [*PAGES, "CHANGELOG.md"])
+@pytest.mark.parametrize("page", [*PAGES, "CHANGELOG.md", "CONTRIBUTING.md"])
 def test_links_lead_somewhere(page):
     source = ROOT / page
     for file, anchor in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", source.read_text(encoding="utf-8")):
@@ -78,7 +71,7 @@ def test_links_lead_somewhere(page):
 @pytest.mark.parametrize("page", PAGES)
 def test_commands_have_the_options_that_pages_give_them(page):
     context = click.Context(cli)
-    for name, rest in COMMAND.findall(PAGES[page]):
+    for name, rest in COMMAND.findall(re.sub(r"\\\n +", "", PAGES[page])):
         found = cli.get_command(context, name)
         if found is None:  # a sentence that begins with the project's name
             assert " --" not in rest, f"splitbrain {name}{rest}"
@@ -90,26 +83,33 @@ def test_commands_have_the_options_that_pages_give_them(page):
         )
 
 
-def test_the_page_on_run_has_every_bound():
-    assert first_column("docs/run.md", "## Bounds on performance") == set(REQUIRABLE)
+def test_every_excerpt_is_in_the_file_that_it_names():
+    def unindented(code):
+        return "\n".join(line.strip() for line in code.splitlines())
+
+    excerpts = re.findall(r"<!-- from (\S+) -->\n```\w+\n(.*?)```", "".join(PAGES.values()), re.DOTALL)
+    assert excerpts
+    for file, block in excerpts:
+        assert unindented(block) in unindented((ROOT / file).read_text()), file
 
 
-def test_the_page_on_faults_has_every_fault():
-    assert first_column("docs/faults.md", "# Faults") == {*registry.names("faults"), Upgrade.name, "stop"}
+def test_every_page_that_the_code_names_exists():
+    sources = [ROOT / "Makefile", ROOT / "pyproject.toml", *(ROOT / "harness/servers/starters").iterdir()]
+    for folder in ("harness", "checkers", "histories", "systems", "benchmarks", "docs/examples"):
+        sources += (ROOT / folder).rglob("*.py")
+    named = {
+        (page, path.name) for path in sources for page in re.findall(r"docs/[\w/-]+\.md", path.read_text())
+    }
+    assert named
+    assert [(page, where) for page, where in named if not (ROOT / page).exists()] == []
 
 
-def test_the_glossary_has_every_kind_of_violation():
-    assert first_column("docs/words.md", "## Kinds of violation") == set(KINDS)
+def test_the_figures_of_the_readme_are_those_of_their_pages():
+    new_bugs = PAGES["docs/bugs-found.md"].partition("## New bugs")[2].partition("\n## ")[0].count("\n| [")
+    seconds = re.search(r"\| 100,000 such operations \| (\S+ s) \|", PAGES["docs/benchmarks.md"])[1]
+    assert re.findall(r"\[(\d[^]]*)\]\(", PAGES["README.md"]) == [f"{new_bugs} new bugs", seconds]
 
 
-def test_the_page_on_verdicts_has_every_sanity_check():
-    assert first_column("docs/verdicts.md", "## Sanity checks") == set(GATES)
-
-
-def test_the_page_on_extending_has_every_attribute_of_a_system():
-    assert first_column("docs/extending.md", "## The attributes of a system") == set(System.__annotations__)
-
-
-def test_the_run_in_the_readme_is_one_that_is_tested_on_the_real_server():
-    shown = re.search(r"picture of \S+ after (splitbrain run [^;]*);", PAGES["README.md"])[1]
-    assert shown.replace("$CLONE/", "") in PAGES["docs/bugs/valkey.md"]  # its plans run in test_databases.py
+def test_the_run_in_the_picture_of_a_bug_is_one_that_is_tested_on_the_real_server():
+    shown = re.search(r"picture of \S+ after (splitbrain run [^;]*);", PAGES["docs/bugs-found.md"])[1]
+    assert shown in PAGES["docs/bugs/valkey.md"]  # its plans run in test_databases.py

@@ -1,7 +1,6 @@
 """A chase follows the node that serves, and its strikes are an ordinary plan."""
 
 import json
-import re
 from itertools import pairwise
 from pathlib import Path
 
@@ -145,7 +144,7 @@ def test_the_second_case_of_a_real_search_ends_in_a_chase():
 @pytest.mark.cluster
 @pytest.mark.every_push
 def test_the_chase_of_the_manual_follows_real_nodes(tmp_path, conclusive):
-    [plan] = re.findall(r'```json\n([^`]*"served"[^`]*)```', (TOP / "docs/faults.md").read_text())
+    plan = (TOP / "docs/examples/plans/chase.json").read_text()
     (tmp_path / "plan.json").write_text(plan)
     verdict = conclusive(
         lambda: splitbrain.run("raft", nodes=3, plan=tmp_path / "plan.json", rate=50, store=tmp_path),

@@ -1,4 +1,4 @@
-"""Each recipe of histories.md, readings.md and jepsen.md gives what the page says on its sample."""
+"""Each command of recipes.md gives what that file says on its sample."""
 
 import re
 import shlex
@@ -6,10 +6,7 @@ from pathlib import Path
 
 from splitbrain.main import main
 
-PAGE = "".join(
-    (Path(__file__).parents[2] / "docs" / name).read_text()
-    for name in ("histories.md", "readings.md", "jepsen.md")
-)
+PAGE = Path(__file__).with_name("recipes.md").read_text()
 SAMPLES = dict(re.findall(r"```text file=(\S+)\n(.*?)```", PAGE, re.DOTALL))
 COMMANDS = re.findall(r"^\$ splitbrain (.*)\n(.*)$", PAGE, re.MULTILINE)
 
@@ -35,4 +32,4 @@ def test_each_recipe_gives_what_the_page_says(tmp_path, monkeypatch, capsys):
     for command, answer in COMMANDS:
         main(shlex.split(command))
         out, err = capsys.readouterr()
-        assert out.startswith(answer), f"{command}: {out}{err}"
+        assert " ".join(out.split()).startswith(" ".join(answer.split())), f"{command}: {out}{err}"

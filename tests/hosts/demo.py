@@ -67,9 +67,7 @@ def main():
         hosts = Path(folder, "hosts")
         hosts.write_text("".join(f"{name} config={made.config}\n" for name in made.names))
         surprises = run_all(hosts)
-    print(
-        "\nThe hosts are removed. The runs are in `store`; docs/hosts.md says how to use your own machines."
-    )
+    print("\nThe hosts are removed. The runs are in `store`; docs/ssh.md says how to use your own machines.")
     for command in surprises:
         print(f"This did not end as expected: {command}")
     return int(bool(surprises))

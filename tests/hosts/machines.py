@@ -1,7 +1,7 @@
 """Hosts behind ssh that are not the controller: of its files they see only /usr, and can't write there.
 
 Each has the logins root; `cloud`, who may run anything with sudo; `admin`, who may run the commands that
-docs/hosts.md lists; and `guest`, who has no sudo.
+docs/ssh.md lists; and `guest`, who has no sudo.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from sshd_hosts import Servers
 
 USERS = {"root": 0, "sshd": 100, "cloud": 2001, "admin": 2002, "guest": 2003, "nobody": 65534}
 COPIED_FROM_ETC = ("alternatives", "ld.so.cache", "protocols")
-MANUAL = Path(__file__).parents[2] / "docs/hosts.md"
+MANUAL = Path(__file__).parents[2] / "docs/ssh.md"
 
 INIT = """#!/bin/sh -e
 mount -t tmpfs tmpfs /dev

@@ -24,7 +24,7 @@ from splitbrain.support.child_process import call_pinned
 from splitbrain.testing import ViolationFound, replay
 from splitbrain.testing import simulate as search
 
-CHAPTER = Path(__file__).parents[2] / "docs" / "tutorial" / "7-a-python-program.md"
+IDS = Path(__file__).parents[2] / "docs" / "examples" / "ids.py"
 
 
 def verdicts(path, workload, seeds, *settings):
@@ -128,12 +128,12 @@ def test_faults_are_stretched_to_a_slow_programs_timers(program):
 @pytest.mark.slow
 def test_a_race_is_found_shrunk_and_shown_in_a_test(tmp_path):
     node = tmp_path / "ids.py"
-    node.write_text(CHAPTER.read_text().partition("```python\n")[2].partition("```")[0])
+    node.write_text(IDS.read_text())
     node.chmod(0o755)
     with pytest.raises(ViolationFound, match="duplicate-id") as found:
         search(str(node), workload="unique-ids", faults=(), shrink_seconds=0, directory=tmp_path)
     write_replay(found.value.path, record(shrink(read_replay(found.value.path).case, runs=25).case))
-    with pytest.raises(ViolationFound, match=r"ids.py:14, preempted"):
+    with pytest.raises(ViolationFound, match=r"ids.py:16, preempted"):
         replay(found.value.path)
 
 

@@ -61,6 +61,8 @@ def exported():
 def documented(source):
     """Yield "module:name" for what the README, the pages and the examples import or mention."""
     for file in (source / "README.md", *source.glob("docs/**/*.md"), *source.glob("docs/**/*.py")):
+        if file.parent.name == "generate":  # it writes the manual, and is no example
+            continue
         text = file.read_text(encoding="utf-8")
         for statement in IMPORT.findall(text):
             [parsed] = ast.parse(statement).body

@@ -66,6 +66,6 @@ class RedeemedOnce(Promise):
         for op in run.operations:
             if op.status == "ok" and op.result:
                 if op.key in first:
-                    cited = ((first[op.key], "redeems it"), (op, "redeems it again"))
+                    cited = ((first[op.key], "redeems it"), (op, "again"))
                     yield Broken("TWICE", f"{op.key} was redeemed twice.", cited)
                 first[op.key] = op

@@ -1,4 +1,4 @@
-// A register store on etcd's unmodified Raft library, as a lockstep program. docs/lockstep.md explains it.
+// A register store on etcd's unmodified Raft library, as a lockstep program. system.py describes it.
 package main
 
 import (

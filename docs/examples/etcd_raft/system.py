@@ -1,4 +1,14 @@
-"""etcd's Raft library in the simulator: main.go is the node. docs/lockstep.md explains it."""
+"""etcd's Raft library in the simulator: main.go is the node.
+
+    splitbrain explore docs/examples/etcd_raft/system.py:EtcdRaft --bug send-before-persist --seeds 100
+
+On Debian it needs `golang-go` and `golang-etcd-server-dev`. The search finds no violation in the library, but
+it finds that seeded bug, which sends messages before their records are durable.
+
+One thing in the library is not deterministic: it draws election timeouts from a generator seeded by the
+clock. So the program ticks only leaders, and tells followers when to campaign, using `random`. It doesn't use
+snapshots, membership changes or `ReadIndex`, so those are not tested.
+"""
 
 from splitbrain.systems import Bug, Leader, Lockstep, Role, System
 

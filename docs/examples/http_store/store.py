@@ -11,8 +11,10 @@ class Store(Service):
     workloads = ("read-write",)
 
     def main(self):
-        backups = [self.hosts[name] for name in self.peers] if self.name == "n1" else []
-        self.run_script("server.py", self.hosts["n1"], *backups)
+        primary = self.hosts["n1"]
+        peers = [self.hosts[name] for name in self.peers]
+        backups = peers if self.name == "n1" else []
+        self.run_script("server.py", primary, *backups)
 
     def request(self, operation):
         url = f"http://{self.host}:8000/kv/{operation['key']}"

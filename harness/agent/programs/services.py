@@ -2,6 +2,13 @@
 
 Each is as weak as its name allows, so that a program that relies on more is caught. Maelstrom's
 `doc/services.md` specifies them.
+
+    lin-kv   linearizable `read`, `write` and `cas`; `cas` takes `create_if_not_exists`
+    seq-kv   the same requests; one that changes nothing may see any of the last 32 states, but none older
+             than its node has seen
+    lww-kv   the same requests on two replicas that gossip; a node may miss its own write, and a write may be
+             overwritten by an earlier one
+    lin-tso  `ts` returns 0, 1, 2 and so on
 """
 
 from __future__ import annotations

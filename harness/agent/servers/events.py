@@ -7,6 +7,14 @@ Antithesis's SDKs get a file of their own, because those for Go, Rust and C++ tr
 starts, and write at their own offset. So that file is unlinked as soon as it appears, and read through our
 descriptor. The next process then creates a new one. A FIFO would be simpler, but Go's SDK gives up on a file
 that it can't truncate.
+
+An event is usually seen within 5 ms. A line is left out if it is incomplete, is not a JSON object, or is
+longer than 1 MiB. The verdict says so. If that line may have been an assertion or the event of a job, the
+properties that depend on it are UNKNOWN.
+
+Two processes with one of those SDKs that start on one node within 25 ms can overwrite each other's lines. An
+assertion that never ran can be listed only if the SDK declares it in advance, as Python's does if
+`ANTITHESIS_ASSERTION_CATALOG` names a catalog.
 """
 
 from __future__ import annotations

@@ -5,6 +5,10 @@
 3. VALID is withdrawn unless the history is proved valid under each alternative.
 4. The alternatives of one source get a bounded share of the time.
 5. A withdrawn verdict is UNKNOWN and names the option that settles it. It never becomes the opposite.
+
+That share is 5 s of processor time, plus twice what the first check took, plus 0.1 ms for each operation. If
+it runs out, INVALID stands, with a remark. Adopting an alternative silently was rejected, since that could
+hide a bug that looks the same.
 """
 
 from __future__ import annotations

@@ -4,6 +4,48 @@ A history proves a violation only under assumptions that its file does not state
 lines are in the order of events, that "83" is not 83. Each row of `TABLE` questions one of them. Its function
 looks for positive evidence in the file, and returns a `Proposal` if there is some. No row decides anything:
 `false_violations.py` combines the proposals into alternatives for the engine.
+
+The interpretations, with their evidence and the option that confirms each:
+
+    The initial value is not null.
+        A value was read before anything could have written it (`--initial 0`; `--initial x=0` for one key;
+        `--initial any` for whatever was read first).
+    The lines are not in the order of events.
+        The time stamps give another order (`--order time`).
+    The clocks of the clients differ.
+        A read ended before the only write of its value began, and no client goes back to an older value
+        (`--order clocks`).
+    "83" means 83.
+        Every write is a number and every read the text of one, or the other way round (`--numbers text`).
+    A word means "no value".
+        One text, or -1, or a queue's 0, was read and never written, and only where nothing was stored
+        (`--null 'not found'`).
+    A failed write may have happened.
+        Its error is a timeout, a reset or the like (`--rename fail=info`).
+    The values of locks are their names.
+        Each operation on a lock has a value, which is not its client (`--map key=value`; `--keyed no` if they
+        are not).
+    The guessed model is too strict.
+        An element left a queue after a later one; a holder acquired its lock again; an account was overdrawn
+        (`--model queue`, `reentrant-lock`, `overdraft-bank`).
+    Logs without time stamps were concatenated.
+        Each client does all its work in one block (log the `time` of each event).
+    The file holds several runs.
+        The time stamps begin again, or a long pause splits the same work (check them one by one).
+    Other clients are missing.
+        One client reads several values that the file never writes (`--together`).
+    Several files hold one run.
+        Their clients differ, and their times overlap (`--together`).
+    The written values were not logged.
+        Ten or more distinct values were read, and none was written (log them).
+
+A Jepsen or Maelstrom history is timed by one clock, includes all clients and has its lines in order, so none
+of that is questioned. Jepsen's checker Knossos ignores reads of nil, and splitbrain does not. If a history
+fails only because of such reads, the verdict is INVALID and a remark says so. The history of a splitbrain run
+is never reinterpreted.
+
+Some stores answer `""` for a key that was never written. splitbrain assumes this of a `kv` history, without
+an option, if `""` was read and never written, no read returned null, and nothing was deleted.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ A request leaves at s and its answer arrives at r, both by the controller's cloc
 as h at some instant in between, so its offset lies between h - r and h - s (Cristian 1989). The shortest
 round trip gives the tightest bound. Clocks drift, so a bound measured t earlier or later widens by t times
 the drift on both sides.
+
+Operations are timed by the controller, so only the notes of nodes need this. Each host's clock is read every
+second, and the readings are kept in `run.json` (`outcome.hosts`).
 """
 
 from __future__ import annotations

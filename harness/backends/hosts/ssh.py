@@ -2,6 +2,23 @@
 
 There are two clients. The `paramiko` library needs no process per host and reports precise errors. `openssh`
 is the system's `ssh`, used wherever paramiko can't honour the configuration.
+
+Which client is used, by what the configuration has:
+
+    IdentityFile with tokens, IdentitiesOnly, IdentityAgent, HostKeyAlias, RequiredRSASize, lists of
+    algorithms; known hosts that are hashed, have several keys or lack the port
+        By default: paramiko. With `via=paramiko`: works.
+    @revoked or @cert-authority lines for the host, RevokedHostKeys, KnownHostsCommand, CheckHostIP,
+    VerifyHostKeyDNS, NoHostAuthenticationForLocalhost, GSSAPIKeyExchange
+        By default: `ssh`. With `via=paramiko`: refused.
+    ProxyJump, ProxyCommand, BindAddress, BindInterface; only algorithms that paramiko lacks; logins without
+    public keys
+        By default: `ssh`. With `via=paramiko`: refused.
+    hardware keys, CertificateFile, PKCS11Provider, HostbasedAuthentication
+        By default: `ssh`. With `via=paramiko`: other keys are tried.
+
+For a Kerberos login, set `via=openssh`. Both clients differ from plain `ssh` in two ways: they never prompt,
+and they refuse an unknown or changed host key whatever `StrictHostKeyChecking` says.
 """
 
 from __future__ import annotations

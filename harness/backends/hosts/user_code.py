@@ -1,6 +1,12 @@
 """The user's code that nodes run besides their class: uploaded to remote hosts, or compared there.
 
 Otherwise a stale copy on a host could pass for a broken program. `agent/user_code.py` is the host's side.
+
+A system's file and a Maelstrom executable are uploaded, with the modules beside them that they import. So is
+the `source` folder of a `Service`, up to 50 MB, without hidden files, environments, caches and stored runs.
+The user installs the `packages` of a `Service` or `Library`, and copies the files that the commands of an
+adapter, a `Program` or a `Lockstep` name; a run is refused if those differ. Installed servers, interpreters
+and other libraries are not compared.
 """
 
 from __future__ import annotations

@@ -3,6 +3,15 @@
 A node has a monotonic clock for timeouts, and a wall clock. Both drift with the rate; a step moves only the
 wall clock. Members with the setting `true_clock` follow their own reference, such as a GPS receiver, so clock
 faults never target them.
+
+Clock faults change the time that a node sees, and leave the machine's clock alone. They work on dynamically
+linked programs and on programs written in Go. For other statically linked programs they are refused.
+
+A program's deadlines follow the changed clock, but a jump forwards does not cut short a wait that has already
+begun. Periodic timers and Go's sleeps keep their true rate. Very small changes don't count as a test of a
+server: the run is UNKNOWN if all its jumps or offsets are below 0.125 s and no clock drifts.
+
+Go needs x86-64, and ptrace if the program is static.
 """
 
 from __future__ import annotations
@@ -79,10 +88,10 @@ class _ClockFault(Fault):
 
 @dataclass(frozen=True)
 class ClockSkew(_ClockFault):
-    """Let clocks drift apart by `drift` (a share: 0.01 is 1 %) and wall clocks be off by `offset` seconds.
+    """Clocks run too fast or too slowly by the share `drift`, and wall clocks are wrong by `offset` seconds.
 
-    Both may be negative: slower, behind. Of several nodes every other one goes the other way. A drift
-    within what the system says it tolerates costs no node; a larger one costs all that it hits.
+    A `drift` of 0.01 is one per cent. If several nodes are hit, every second one goes the other way. The
+    system has to go on serving if the drift is within its `clock_bound`.
     """
 
     name = "clock-skew"
@@ -124,7 +133,10 @@ class ClockSkew(_ClockFault):
 
 @dataclass(frozen=True)
 class ClockJump(_ClockFault):
-    """Let wall clocks jump `by` seconds, backwards if that is negative, and back again at the end."""
+    """Wall clocks jump by `by` seconds, or backwards if that is negative. They jump back when the fault ends.
+
+    A generated plan draws jumps of 1 ms to 5.5 hours.
+    """
 
     name = "clock-jump"
     summary = "make wall clocks jump until the fault ends (by, seconds)"

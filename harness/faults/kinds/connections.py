@@ -104,10 +104,17 @@ class _Striking(Fault):
 
 @dataclass(frozen=True)
 class LostReply(_Striking):
-    """A request reaches its server, and the reply is lost. A link goes from the server to whoever asked.
+    """A request takes effect, but its reply is lost and the connection is reset.
 
-    The connection is reset, or with `silent` says nothing until the fault ends. `request_bytes` picks the
-    replies to requests of that size, such as commits.
+    On servers, splitbrain reads only the TCP headers, so this works with any protocol, even under TLS.
+
+        links          where replies are lost, as pairs of the node that answers and the one that asked
+        every          roughly how many seconds pass between two losses on a link. Links to splitbrain's own
+                       clients lose five times fewer, unless you give `links`
+        strikes        the largest number of losses on each link
+        skip           how many messages pass before the first loss
+        silent         the caller hears nothing, not even a reset, until the fault ends
+        request_bytes  lose only the replies to requests of this size, such as commits
     """
 
     name = "lost-reply"
@@ -128,7 +135,10 @@ class LostReply(_Striking):
 
 
 class ConnectionReset(_Striking):
-    """Connections are reset at both ends while they are in use. The message under way is lost."""
+    """Connections are reset at both ends while they are in use. The message under way is lost.
+
+    The parameters are those of `lost-reply`.
+    """
 
     name = "connection-reset"
     implied_by = "partition"

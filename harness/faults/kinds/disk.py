@@ -79,10 +79,12 @@ class FullDisk(ProcessFault):
 
 @dataclass(frozen=True)
 class DiskError(ProcessFault):
-    """Fail one write, sync or rename, let the node go on, and restart it on a healthy disk at the end.
+    """One write, sync or rename fails. The node goes on, and is later restarted on a healthy disk.
 
-    The node may exit, but must lose nothing that it has acknowledged. The seed decides `error` if it is left
-    out. With a trigger on the disk, the call that fails is the one at which the trigger fired.
+    The node may exit when it sees the error, but it must lose nothing that it has acknowledged. `error` is
+    `EIO` or `ENOSPC`, and is drawn at random if you leave it out.
+
+    For maintainers: with a trigger on the disk, the call that fails is the one at which the trigger fired.
     """
 
     name = "disk-error"
@@ -113,9 +115,9 @@ class DiskError(ProcessFault):
 
 
 class LostSync(ProcessFault):
-    """Let disks report as durable what they have not written, and cut the power at the end.
+    """The disk says that it has synced data which it has not, and then loses power.
 
-    The cut is what gives it an effect: of all that was "synced" meanwhile only a seeded prefix survives.
+    A random part of what was synced during the fault is lost.
     """
 
     name = "lost-sync"
@@ -170,10 +172,13 @@ class _SpoiledDisk(ProcessFault):
 
 @dataclass(frozen=True)
 class BitRot(_SpoiledDisk):
-    """Make one synced record of each node unreadable while the node is down.
+    """While a node is down, one bit or record of its stored data is corrupted.
 
-    The last record looks like one that was torn. With any other one a node has to refuse to start, and
-    then the fault is not seen to have ended.
+    On a server, the kinds of file take turns, unless you choose one with the glob pattern `file`. The node
+    may refuse to start afterwards, but it must not serve wrong data.
+
+    For maintainers: in a Python node's log, a corrupt last record looks like one that was torn. With any
+    other one the node has to refuse to start, and then the fault is not seen to have ended.
     """
 
     name = "bit-rot"

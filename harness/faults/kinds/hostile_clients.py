@@ -53,7 +53,7 @@ MAX_BODIES = 80
 
 @dataclass(frozen=True)
 class HostileClients(Fault):
-    """Run hostile clients against the target, all nodes by default."""
+    """Further clients send malformed, forged and repeated requests, which nodes in Python have to refuse."""
 
     name = "hostile-clients"
     summary = "send garbage, forged and replayed messages, and floods, which nodes must reject"

@@ -20,11 +20,11 @@ GROUP_TARGETS = ("all", "majority", "minority", "others")
 
 
 class Membership(Fault):
-    """Remove one server from the cluster, and add it again at the end.
+    """One node is removed from the cluster, and is added again when the fault ends.
 
-    Its process keeps running, which is part of the test: it may go on calling elections. The request goes to
-    the leader and is retried, on other nodes too, until it succeeds. A request that was executed but not
-    answered is executed twice, so both requests must be idempotent.
+    A node in Python keeps running meanwhile, so it may go on calling elections. Both requests are repeated
+    until they are answered, so they must do no harm if they arrive twice. A server's adapter needs the
+    methods `remove_node` and `add_node`.
     """
 
     name = "membership"

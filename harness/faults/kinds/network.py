@@ -98,7 +98,10 @@ def _evidence(policy: LinkPolicy, links: tuple[Link, ...]) -> tuple[Evidence, Ev
 
 @dataclass(frozen=True)
 class Slow(LinkFault):
-    """Delay every line on the links by `delay` seconds and up to `jitter` more (uniform)."""
+    """Each message is delayed by `delay` seconds, and by a random time of up to `jitter` seconds more.
+
+    `rate` limits each link to that many bytes a second.
+    """
 
     name = "slow"
     summary = "delay messages: delay and jitter in seconds, rate in bytes a second"
@@ -122,7 +125,7 @@ class Slow(LinkFault):
 
 @dataclass(frozen=True)
 class Lossy(LinkFault):
-    """Lose each line on the links with probability `loss`."""
+    """Each message or packet between the nodes is lost with the probability `loss`."""
 
     name = "lossy"
     summary = "drop each message with a probability (loss)"
@@ -156,7 +159,10 @@ class _Tolerable(LinkFault):
 
 
 class Duplicate(_Tolerable):
-    """Deliver each line on the links twice with probability `probability`."""
+    """Each message is delivered twice with the given `probability`. The copy may be `lateness` seconds late.
+
+    Servers can't get this fault, because TCP would remove the copies.
+    """
 
     name = "duplicate"
     summary = "deliver messages twice, each with a probability"
@@ -168,7 +174,10 @@ class Duplicate(_Tolerable):
 
 
 class Reorder(_Tolerable):
-    """Let each line on the links be overtaken by later ones with probability `probability`."""
+    """Each message is held back with the given `probability`, so that later ones overtake it.
+
+    It may be `lateness` seconds late. Servers can't get this fault, because TCP would restore the order.
+    """
 
     name = "reorder"
     summary = "reorder messages, each with a probability"

@@ -40,18 +40,19 @@ UNTARGETED = ("leader-alone", "bridge", "majorities-ring")
 
 @dataclass(frozen=True)
 class Partition(Fault):
-    """Cut links between nodes.
+    """Links between nodes are cut.
 
-    Parameters: `shape`, one of
-        one-node         a node (the target, or a random one) apart from the rest
-        halves           the target, or a random minority, apart from the rest (the default)
-        leader-alone     the leader apart from the rest
-        majorities-ring  each node sees a majority, no two the same one
-        bridge           two halves that meet in one node alone
-        one-way          what goes into ("direction": "in") or out of ("out") the target is lost
-    or explicit `groups`, [["n1"], ["n2", "n3"]], or directed `links`, [["n1", "n2"]].
-    With `"clients": true` the smaller side's clients are cut off as well; with `"hold": true`
-    lines are kept and delivered at the end instead of dropped.
+    The parameter `shape` says which:
+
+        halves (default)        the target, or a random minority, from the rest
+        one-node, leader-alone  one node, or the leader, from the rest
+        majorities-ring         each node sees a majority, and no two see the same one
+        bridge                  two halves that share one node
+        one-way                 traffic into the target (`"direction": "in"`) or out of it (`"out"`)
+
+    Instead of a shape, you can give `groups` of nodes, such as `[["n1"], ["n2", "n3"]]`, or single `links`
+    that are cut in one direction, such as `[["n1", "n2"]]`. With `clients`, the clients of the smaller side
+    are cut off too. With `hold`, messages are delivered when the partition ends, instead of being dropped.
     """
 
     name = "partition"

@@ -50,7 +50,10 @@ class ProcessFault(Fault):
 
 
 class Kill(ProcessFault):
-    """SIGKILL; the node is started again at the end. What it wrote survives, as in a page cache."""
+    """Nodes are killed with SIGKILL, and started again when the fault ends.
+
+    Whatever they had written survives, even without a sync, because it is in the kernel's cache.
+    """
 
     name = "kill"
     summary = "SIGKILL nodes and start them again; unsynced writes survive"
@@ -87,7 +90,7 @@ class Stop(ProcessFault):
 
 
 class Pause(ProcessFault):
-    """SIGSTOP; the node goes on at the end, with the timers and beliefs that it had."""
+    """Nodes are frozen with SIGSTOP, as by a long garbage collection, and go on when the fault ends."""
 
     name = "pause"
     summary = "SIGSTOP nodes, then resume them"
@@ -101,10 +104,10 @@ class Pause(ProcessFault):
 
 @dataclass(frozen=True)
 class PowerCut(ProcessFault):
-    """SIGKILL, and a seeded part of what the node had not synced is lost.
+    """Nodes are killed, and lose a random part of what they had written without a sync.
 
-    `tear` says whether a record or a write may survive in part; left out, the seed decides. With `names`,
-    creations, renames and deletions can be lost too, until their folder is synced.
+    `tear` says whether a write may survive in part, and is drawn at random if you leave it out. With `names`,
+    a file's creation, rename or deletion can be lost too, unless its folder was synced.
     """
 
     name = "power-cut"
@@ -127,7 +130,7 @@ class PowerCut(ProcessFault):
 
 @dataclass(frozen=True)
 class StrictPowerCut(PowerCut):
-    """A power cut that finds missing syncs of folders."""
+    """A power cut that can also undo a file's creation, rename or deletion, unless its folder was synced."""
 
     name = "strict-power-cut"
     implied_by = "power-cut"

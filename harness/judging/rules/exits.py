@@ -11,6 +11,11 @@ A process that ends without being killed has crashed, with these exceptions:
 
 The processes that a node has started may come and go. But one that runs into a segmentation fault or the like
 has crashed, even if the node replaces it.
+
+A restart policy covers any exit but SIGSEGV, SIGBUS, SIGILL and SIGFPE. Some servers are recycled: they exit
+with status 0 after a number of requests or seconds. That is no crash loop for a worker of jobs, or for a
+server that already exited before the faults. Any other server must last half as long as before the faults, or
+get half as many requests. A server that is still writing its core dump when a fault kills it has crashed.
 """
 
 from __future__ import annotations

@@ -3,6 +3,14 @@
 A *gap* is a span, such as one fault, that lacks a kind of operation. Operations are drawn at random, so a
 check may put that down to chance (`attempts.unseen`). The run has then not tested that kind there, so the
 check records all its gaps, and a pass names them.
+
+A gap, say of deletes, is excused as follows:
+
+- If there were so few operations that chance leaves the gap at least once in 100 times.
+- More leniently, down to once in a million times, if no client tried a delete around one fault among many.
+  Deletes must then have passed the same check under a like fault or, for `served-after-faults`, later in the
+  run.
+- Never if no delete succeeded in the whole run, and one failed without a fault or a conflict to explain it.
 """
 
 from __future__ import annotations

@@ -12,6 +12,10 @@ A failure is set aside for two reasons only. Its node has not served yet since a
 is still waiting for it. Or the node has no role, and enough other nodes served meanwhile. A rise counts if it
 lasts, and if chance does not explain it. It is a violation only if it outlasts the patience and leaves no
 doubt. Otherwise it makes the run unknown.
+
+A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
+window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
+as long.
 """
 
 from __future__ import annotations

@@ -1,4 +1,22 @@
-"""Tells a run that is under way whether to wait, by the rules that will judge it. Every wait has a bound."""
+"""Tells a run that is under way whether to wait, by the rules that will judge it. Every wait has a bound.
+
+The bounds follow from the system's `recovery` and `startup`:
+
+- The whole system, or one key, may fail without a fault for three times `recovery`, and at least for 10 s
+  longer than `recovery`.
+- One node may fail while others serve, or go on restarting, for as long, or for its `startup` if that is
+  longer.
+- A restarted server, or a node without a port, has to stay up for `recovery`, within 2 to 10 s. It also has
+  to last twice as long as it did before an exit of its own.
+- Servers are watched for at least 2 s after the last fault.
+- A job or a worker may be late by the workload's `patience`.
+
+If the last fault leaves doubt about a node, the run goes on until:
+
+- the node has been sent 10 operations, if it refused several before it came back;
+- a rise of failures is proved, or 30 operations of that kind in a row have succeeded through the node;
+- twice the usual time has passed, if failures recur but are too few to judge.
+"""
 
 from __future__ import annotations
 

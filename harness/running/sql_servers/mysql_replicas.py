@@ -4,6 +4,15 @@ A replica takes writes unless its owner has set `read_only`, and one write can s
 status needs a right, and MySQL 8 shows an ordinary account no replication thread. But any account may wait
 for a position of the source's log, and may profile its own statements. That wait has a stage which only a
 server with a source enters, even while its replication is stopped. A profile without the stage is our proof.
+
+`run` asks before each transaction, and `sql` once a second.
+
+- After a promotion, we write to the new primary once its source is removed, with `RESET REPLICA ALL`. It is
+  also enough to stop replication and switch `read_only` off, if we have seen it on. On MySQL, that second way
+  needs an account with `REPLICATION CLIENT`.
+- If we can't tell, name the primary first, and add `--accept maybe-replica`. We then make our tables there,
+  and write to no other server whose role is unknown.
+- `--accept replica` lets us write to any server without `read_only`, and may stop its replication.
 """
 
 from __future__ import annotations

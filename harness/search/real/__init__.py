@@ -1,1 +1,30 @@
-"""`explore` for systems that run as real processes: servers, Maelstrom programs, and nodes with `--on`."""
+"""`explore` for systems that run as real processes: servers, Maelstrom programs, and nodes with `--on`.
+
+It varies whatever the user doesn't fix:
+
+    workload, settings  the adapter's `workloads` and `variations`
+    size, load          a cluster of three that has a leader (`leads`) sometimes gets five nodes; some runs
+                        have three times the clients and ten times the rate
+    faults              those of `tolerates`, maintenance and membership; up to three overlap, besides
+                        maintenance
+    their length        from 0.25 s to twice `recovery` (at most 40 s); a slow disk may stall for all of it.
+                        In one run of four, a minority of the nodes is out for 10,000 operations (at most
+                        90 s), so that it needs a snapshot to catch up
+
+A search has time for only dozens of real runs, so it does not leave them all to chance:
+
+- The first run has the default settings, size and workload.
+- It tries every fault early, on every role, and then every pair of faults.
+- Every third run has loss, delay or slow disks on all nodes from beginning to end, and quick faults on top.
+  That is how a write comes to reach only one replica. The server need not serve meanwhile.
+- If the system has several roles, the first run has a dense load and loses many messages.
+- With three nodes or more, every third run ends in a chase, if there is time for one.
+- If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.
+- If a run shows something new, it tries variations of that run. New means another kind of log line or error,
+  another crash point, or more changes of leader.
+
+The search plans its runs to end within `--time`, judging by how long the earlier runs took. Once it is 10 %
+over `--time`, it cuts off the remaining runs. A run that is cut off counts only if it shows a violation, or
+as UNKNOWN if it had waited for the system for longer than other runs did. If `--time` may be too short for
+one run to start and to prove an outage, the command says so at the start, and still finishes its first run.
+"""

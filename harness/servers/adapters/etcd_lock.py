@@ -1,4 +1,26 @@
-"""Adapter for etcd's workloads `watch`, `lease` and `lock`. `--setting fencing=true` adds fencing tokens."""
+"""Adapter for etcd, with its watches, leases and locks.
+
+The usual verdicts of `splitbrain run` with etcd 3.4.23:
+
+    run etcd --faults partition,kill,pause,power-cut --time-limit 20
+        valid
+    run etcd --setting serializable=true --faults partition --time-limit 10
+        invalid: stale read, `not linearizable`
+    run etcd --workload lock --faults pause --concurrency 9 --time-limit 20
+        invalid: `two holders`
+    run etcd --workload lock --setting fencing=true --faults pause --concurrency 9 --time-limit 20
+        valid
+    run etcd --workload watch --faults partition,kill,pause --rate 100 --time-limit 12
+        valid
+    run etcd --workload watch --faults compact --rate 100 --time-limit 8
+        invalid: `missed-event`
+    run etcd --workload lease --faults partition,kill --time-limit 12
+        valid
+
+The lock is a key with a lease of 2 s. If the node of its holder is paused, the lease runs out and another
+client gets the lock. The first holder doesn't know that, and still writes. This can happen with any lock that
+has a lease. With `fencing=true`, each write checks that its client still holds the lock.
+"""
 
 import json
 from base64 import b64decode, b64encode

@@ -1,4 +1,20 @@
-"""Adapter for MariaDB Galera Cluster: `splitbrain run galera [--workload set --faults blackout]`."""
+"""Adapter for MariaDB Galera Cluster.
+
+The usual verdicts of `splitbrain run` with MariaDB 10.11.19 and Galera 26.4.23:
+
+    run galera --faults none --time-limit 8
+        valid
+    run galera --workload read-write --faults none --time-limit 15
+        invalid: stale read, `not linearizable`
+    run galera --workload set --faults blackout --rate 50 --time-limit 45
+        invalid: `lost-write`
+
+Transactions are checked for snapshot isolation. Writes are lost because the servers run with
+`innodb_flush_log_at_trx_commit=0`, and so don't sync each commit. Jepsen reports the same stale reads and
+lost writes for MariaDB 12.1.2, in <https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2>.
+
+For maintainers: the adapter edits `gvwstate.dat`, so that the cluster survives a total outage.
+"""
 
 # mypy infers the types of these attributes from the parent's values.
 # mypy: disable-error-code="assignment"

@@ -1,4 +1,17 @@
-"""Adapter for MariaDB: `splitbrain run mariadb [--setting innodb_snapshot_isolation=true]`."""
+"""Adapter for MariaDB.
+
+The usual verdicts of `splitbrain run` with MariaDB 10.11.19:
+
+    run mariadb --faults none --time-limit 5
+        invalid: `lost update`
+    run mariadb --setting innodb_snapshot_isolation=true --faults none --time-limit 5
+        valid
+    run mariadb --workload predicates --faults none --time-limit 5
+        invalid: `Write past the snapshot`
+
+Transactions run at repeatable read and are checked for snapshot isolation. With `innodb_snapshot_isolation`
+the second writer gets an error instead of overwriting the first.
+"""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,14 @@
-"""Adapter for MinIO: `splitbrain run minio`."""
+"""Adapter for MinIO.
+
+The usual verdicts of `splitbrain run` with MinIO 2025-01-20:
+
+    run minio --faults none --time-limit 12
+        invalid: `not linearizable`
+    run minio --workload plain-objects --faults none --time-limit 20 --rate 100
+        invalid: a listing lacks a key, `began to list it`
+
+Both are bugs of MinIO, which docs/bugs/minio.md describes.
+"""
 
 from typing import Any
 

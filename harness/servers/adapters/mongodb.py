@@ -1,4 +1,15 @@
-"""Adapter for MongoDB: `splitbrain run mongodb [--workload set --setting w=1]`."""
+"""Adapter for MongoDB.
+
+The usual verdicts of `splitbrain run` with MongoDB 8.3.7:
+
+    run mongodb --workload set --setting w=1 --time-limit 20
+        invalid: `lost-write`
+    run mongodb --time-limit 20
+        valid
+
+With `w=1`, the primary acknowledges a write before any replica has it. If it is cut off from the others, it
+goes on doing so until it steps down. When it rejoins them, it rolls those writes back.
+"""
 
 from collections.abc import Sequence
 from typing import Any, ClassVar, NamedTuple

@@ -1,4 +1,20 @@
-"""Adapter for NATS JetStream: `splitbrain run nats [--workload queue | watch]`."""
+"""Adapter for NATS JetStream.
+
+The usual verdicts of `splitbrain run` with NATS 2.9.10:
+
+    run nats --time-limit 10
+        invalid: the stream is lost, `did not recover`
+    run nats --workload watch --faults partition,pause --rate 60 --time-limit 15
+        valid
+
+JetStream acknowledges a message before it is synced to disk. The default fault here is `blackout`, a power
+cut of all nodes at once. If that comes soon after the start, even the stream's own definition is lost, and no
+message is accepted any more.
+
+The run with the workload `watch` is sometimes invalid too, with `missed-event`. After a partition, two
+watchers then get different messages under one sequence number. The workload `queue` uses a pull consumer with
+acknowledgements.
+"""
 
 import asyncio
 import itertools

@@ -1,4 +1,12 @@
-"""Adapter for PostgreSQL with Patroni: `splitbrain run patroni [--setting synchronous=true]`."""
+"""Adapter for PostgreSQL with Patroni.
+
+The usual verdicts of `splitbrain run` with Patroni 3.0.2:
+
+    run patroni --time-limit 30
+        invalid: `lost-write`
+    run patroni --setting synchronous=true --faults partition,kill,switchover --time-limit 45
+        valid
+"""
 
 # mypy infers the types of these attributes from the parent's values.
 # mypy: disable-error-code="assignment"

@@ -1,4 +1,27 @@
-"""Adapter for PostgreSQL: `splitbrain run postgresql [--setting isolation=repeatable-read]`."""
+"""Adapter for PostgreSQL.
+
+The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
+
+    run postgresql --faults kill --time-limit 6
+        valid
+    run postgresql --setting isolation=repeatable-read --faults none --time-limit 5
+        invalid: `write skew`
+    run postgresql --setting isolation=read-committed --faults none --time-limit 5
+        invalid: `lost update`
+    run postgresql --workload predicates --faults kill --time-limit 6
+        valid
+    run postgresql --workload set --faults power-cut --time-limit 15
+        valid
+    run postgresql --workload set --setting synchronous_commit=off --faults power-cut --time-limit 15
+        invalid: `lost-write`
+
+The runs with power cuts can also end as a CRASH. If the power fails just as PostgreSQL starts, its file
+`postmaster.pid` can be left empty. It then refuses to start until someone deletes that file.
+
+The setting `isolation` chooses the level at which transactions run. They are checked for serializability
+whatever you choose, which is why the weaker levels fail above. To check for another level, add
+`--setting expect=snapshot-isolation`.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, TypeAlias

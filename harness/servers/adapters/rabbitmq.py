@@ -1,4 +1,10 @@
-"""Adapter for RabbitMQ's quorum queues: `splitbrain run rabbitmq`."""
+"""Adapter for RabbitMQ's quorum queues.
+
+The usual verdicts of `splitbrain run` with RabbitMQ 4.2.5:
+
+    run rabbitmq --faults kill --time-limit 15
+        valid
+"""
 
 from collections.abc import Sequence
 from typing import Any

@@ -1,4 +1,16 @@
-"""Adapter for Redis with Sentinel: `splitbrain run redis-sentinel`."""
+"""Adapter for Redis with Sentinel.
+
+The usual verdicts of `splitbrain run` with Redis 7.0.15:
+
+    run redis --faults kill --time-limit 8
+        valid: one server, without Sentinel
+    run redis-sentinel --time-limit 12
+        invalid: `lost-write`
+
+A primary that is cut off from its replicas and sentinels keeps acknowledging writes. Meanwhile the sentinels
+promote a replica. After the partition has healed, they turn the old primary into a replica, and it discards
+those writes.
+"""
 
 from typing import Any, NamedTuple
 

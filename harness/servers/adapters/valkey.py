@@ -1,4 +1,14 @@
-"""Adapters for Valkey and Redis: `splitbrain run valkey`, `valkey-cluster` and `redis`."""
+"""Adapters for Valkey and Redis.
+
+The usual verdicts of `splitbrain run` with Valkey 9.1.0:
+
+    run valkey --faults kill,power-cut --time-limit 10
+        valid
+    run valkey-cluster --faults migrate-slot,kill --time-limit 12
+        valid
+
+Valkey syncs before each reply. The cluster has three primaries and no replicas.
+"""
 
 import random
 from collections.abc import Sequence

@@ -1,4 +1,16 @@
-"""Adapter for ZooKeeper: `splitbrain run zookeeper [--setting sync=true]`."""
+"""Adapter for ZooKeeper.
+
+The usual verdicts of `splitbrain run` with ZooKeeper 3.8.0:
+
+    run zookeeper --time-limit 10
+        invalid: stale read, `not linearizable`
+    run zookeeper --setting sync=true --time-limit 10
+        valid
+
+A ZooKeeper server answers reads from its own copy, which may be behind. Slow links show this far more
+reliably than partitions, because a server that is cut off stops answering within a second. ZooKeeper does not
+guarantee that `sync` makes reads linearizable.
+"""
 
 import re
 from typing import Any

@@ -1,4 +1,4 @@
-"""A compose file as one more source of roles: `splitbrain run compose.yaml`. See docs/compose.md.
+"""A compose file as one more source of roles: `splitbrain run compose.yaml`. See docs/applications.md.
 
 keys.py       which keys are honoured, ignored or refused
 project.py    has Compose read the files, builds or finds the images, and keeps the result

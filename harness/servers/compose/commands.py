@@ -1,6 +1,30 @@
 """Finds the test commands in a project's images, and runs them and its health checks in the containers.
 
 The layout and the prefixes are those that Antithesis documents for its test templates.
+
+Executables in `/opt/antithesis/test/v1/TEMPLATE/` run in their container, unless `--load` is given. By
+prefix, they run:
+
+    first_             before any fault; one of them
+    parallel_driver_   repeatedly, beside others
+    serial_driver_     repeatedly, beside no other driver
+    singleton_driver_  once, as the run's only driver
+    anytime_           repeatedly, beside anything
+    finally_           after faults, drivers and the last health checks have ended, unless a driver was killed
+    eventually_        after those
+
+A status other than 0 is a violation, COMMAND, even during a fault. Assertions are judged too, and each
+service must be healthy at the end.
+
+The seed picks one template, or `--setting template=NAME` does. A command is killed after nine tenths of
+`--operation-timeout`, by default 120 s. Faults spare services that hold commands or announce the set-up,
+unless aimed: `kill@client`.
+
+The run begins when all health checks pass. If an entry point or command mentions Antithesis's
+`setup_complete`, it also waits for that event; `--setting setup_complete=yes` or `no` decides instead.
+
+Unlike Antithesis, splitbrain gives neither determinism nor branching: a replay repeats the faults, not the
+interleaving, and all final commands run in turn on one state.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""A service of a resolved project as a role, and each of its containers as the fields of a `Launch`."""
+"""A service of a resolved project as a role, and each of its containers as the fields of a `Launch`.
+
+Health checks keep Docker's timing while a service starts: the first comes after `interval`, or after
+`start_interval` if there is a `start_period`. The default `interval` is 30 s, so a shorter one makes runs
+begin sooner. Later checks are more frequent, and each has its whole `timeout`.
+
+A container that ends with status 0 before any fault, and before it was healthy, is a one-off job. It is
+neither run nor checked again.
+
+The name of a service gives its running replicas in turn, and is unknown while none runs. Networks decide
+which names a service knows, but don't separate addresses.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,19 @@
 
 They run on one more node, which has a network namespace but no container. Its server is `ports.py`. Since
 it is a node, its messages can be swept, and its assertions are collected like those of any service.
+
+They get only the TCP ports that are published with a fixed number. What is required of them:
+
+    before any fault  The load passes twice in a row, and connects to a published port. It may fail while
+                      services start. Otherwise the exit code is 64.
+    during a fault    Nothing. The load is repeated, one run at a time, and may fail.
+    after each fault  The load passes again. The next fault waits for that. Otherwise the violation is LIVE.
+    at the end        Every service passes its health check. Otherwise the violation is UNHEALTHY.
+    then              `--check` passes. It runs once, 2 s after the last load (`--setting settle=SECONDS`).
+                      Otherwise the violation is COMMAND.
+
+The project has 30 s to recover (`--setting startup=SECONDS`), or longer if a health check allows more or the
+load is slow. A run of the load is killed after three times its slowest pass plus 10 s.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The user's files are never written. A container normally has a private overlay or copy of a bind mount. What
 several containers mount, and one may write, is copied once for them all.
+
+Containers that mount the same path, or a folder inside another's, see each other's writes. The exceptions are
+a single file, and an empty folder that is mounted where its image declares a `VOLUME`: a database's `./data`
+stays its own although another service mounts `.`. An empty volume starts with the image's files.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 A resolved project holds environment variables, which may be secrets. So it is kept in the user's cache, where
 nobody else can read it, and a run records only its ID. A replay on this machine then has the same variables
 and images, whatever the environment is by then.
+
+Images come from a build, Podman's or Docker's local store, or a registry, in that order.
+`--upgrade-to NAME:TAG` upgrades the services whose `image` has that name. Several files are joined by commas,
+and an override file is read only if it is named. A stored run executes its `--load` and `--check`, and
+another machine builds or pulls, only with `--allow compose.yaml`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Servers that a TOML file describes: `splitbrain run ./etcd.toml`. See docs/servers-toml.md."""
+"""Servers that a TOML file describes: `splitbrain run ./etcd.toml`. See docs/reference/formats.md."""
 
 from __future__ import annotations
 

@@ -1,0 +1,42 @@
+"""The generated references are complete and up to date."""
+
+import importlib
+import inspect
+import pkgutil
+
+import pytest
+import update
+from generate import api
+
+import splitbrain
+
+LISTED = list(api.MODULES)
+
+
+def test_each_package_with_public_names_is_listed():
+    packages = [f"splitbrain.{each.name}" for each in pkgutil.iter_modules(splitbrain.__path__) if each.ispkg]
+    public = {name for name in packages if hasattr(importlib.import_module(name), "__all__")}
+    assert {"splitbrain", "splitbrain.checkers.models", "splitbrain.testing", *public} <= set(LISTED)
+
+
+@pytest.mark.parametrize("name", LISTED)
+def test_each_public_name_exists_and_each_function_has_a_docstring(name):
+    module = importlib.import_module(name)
+    assert [
+        each
+        for each in module.__all__
+        if inspect.isroutine(value := getattr(module, each)) and not value.__doc__
+    ] == []
+
+
+@pytest.mark.parametrize("name", LISTED)
+def test_dir_shows_the_public_names(name):
+    """`help` finds those that are imported on first use only this way."""
+    module = importlib.import_module(name)
+    assert set(module.__all__) <= set(dir(module))
+
+
+@pytest.mark.parametrize("folder", update.GENERATED, ids=lambda path: path.name)
+def test_a_reference_is_up_to_date(folder):
+    stored = {page.name: page.read_text(encoding="utf-8") for page in folder.iterdir()}
+    assert update.GENERATED[folder].pages() == stored, "run: make docs PAGES=docs/reference"
