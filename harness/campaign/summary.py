@@ -143,7 +143,8 @@ def summarise(
     runs = sum(each.outcomes.total() for each in tests)
     found, gone = what_was_found(campaign, failing, ran, today)
     bounds = judge_bounds(campaign)
-    doubts = [doubt for each in reversed(tallies) for doubt in each.doubts()]
+    begun = [each for each in tallies if each.outcomes or not interrupted]  # the others get their turn later
+    doubts = [doubt for each in reversed(begun) for doubt in each.doubts()]
     if gone:
         doubts.insert(0, Doubt(GONE.format(plural(gone, "run")), Cause.HARNESS_ERROR))
     if interrupted:

@@ -14,7 +14,6 @@ import click
 
 from ..errors import meant
 from ..plugins.allowed_code import OPTION, allow
-from ..support.platforms import needs_linux
 from .help import TASKS, TOPICS, VERBS, write_section
 
 if TYPE_CHECKING:
@@ -58,6 +57,8 @@ class VerbGroup(click.Group):
         if cmd_name not in VERBS:
             return None
         if not hasattr(os, "fork") and cmd_name not in PORTABLE_VERBS:
+            from ..support.platforms import needs_linux  # noqa: PLC0415  keeps start-up fast
+
             raise needs_linux(f"`splitbrain {cmd_name}`")
         loaded = getattr(import_module(f"splitbrain.cli.{_module(cmd_name)}"), cmd_name)
         assert isinstance(loaded, click.Command)

@@ -29,7 +29,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec
 
 from ..errors import UsageError
-from ..support.checkouts import checkout_of
 from ..support.state import state_folder
 
 if TYPE_CHECKING:
@@ -161,6 +160,8 @@ class Guard:
 
     def _is_trusted(self, adapter: Path) -> bool:
         """A checkout has programs of its own. Who allows a run's copy in it means that checkout's too."""
+        from ..support.checkouts import checkout_of  # noqa: PLC0415  every command imports this module
+
         top = checkout_of(adapter)
         is_here = top is not None and Path.cwd().is_relative_to(top)
         return self._is_named(adapter) or (is_here and digest(adapter) in self._allowed_copies)

@@ -182,7 +182,8 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
         yield "bounds", f"{each['test']}: {each['bound']}", word, each["told"]
     for each in summary["tests"]:
         few = ", barely searched" if each.get("too_few") else ""
-        yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", "", ""
+        word = "" if each["runs"] else "skipped"
+        yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", word, "It was not run."
     for each in summary["failed"]:
         yield "could not run", f"run {each['number']}", "error", each["reason"]
     for number, doubt in enumerate(summary["doubts"], 1):
