@@ -25,6 +25,7 @@ class LockService(RaftSystem):
     }
     client = KeyValueRequests()
     workloads = ("register", "kv")
+    takes = "all"
     settings = {
         **RaftSystem.settings,
         "access": {},  # for a lock, the workers that may have it; one that isn't named is for all

@@ -65,6 +65,7 @@ class PrimaryBackupOnRaft(PrimaryBackup):
     settings = {**RaftSystem.settings, **PrimaryBackup.settings}
     variations = {**PrimaryBackup.variations, "snapshot_after": (3,)}
     leaders = {**PrimaryBackup.leaders, **RaftSystem.leaders}
+    takes = "all"
     promises = (*PrimaryBackup.promises, "raft")
     bugs = ()
 
