@@ -101,7 +101,7 @@ def _session(part: re.Match[str], folder: Path, page: Path) -> str:
     for command, shown in steps(part["text"]):
         done = type_in(command, folder)
         output = DATE.sub(SHOWN_DATE, done.stdout.replace(f"{folder}/", ""))
-        verdict = shown.partition(" ")[0]
+        verdict = next(iter(shown.split()), "")
         if done.returncode > 3 or (verdict in VERDICTS and not output.startswith(verdict)):
             raise StalePageError(f"{page}: `{command}` now ends otherwise:\n{done.stdout}{done.stderr}")
         kept = _shortened(output, comment)
