@@ -60,6 +60,10 @@ def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
     assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys()
 
 
+def test_no_dense_case_depends_on_triggers_alone(paxos, dense):
+    assert all(any(fault.when is None for fault in case.plan(paxos).faults) for case in dense)
+
+
 def test_only_a_calm_case_has_to_serve(paxos, dense):
     calm = [case for case in dense if not case.plan(paxos).safety_only]
     assert len(calm) == len(dense) // 4

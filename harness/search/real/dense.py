@@ -103,6 +103,9 @@ class DenseCases:
         for name in random.sample(possible, min(len(possible), MAX_ADDED)):
             at = round(random.uniform(0.1, 0.6) * duration, 3)
             kept.append(PlannedFault("", name, round(min(ADDED_SECONDS, duration - at), 3), at))
+        if all(fault.when for fault in kept) and (plain := self._cheapest(len(spec.members))):
+            # Their triggers may never fire, and a run without any fault is lost.
+            kept.append(PlannedFault("", plain, round(0.1 * duration, 3), round(0.9 * duration, 3)))
         kept.sort(key=lambda fault: fault.instant)
         load = Load(
             duration,
@@ -131,6 +134,9 @@ class DenseCases:
             episodes=(Episode(tuple(kept), DENSE),) if kept else (),
             load=load,
         )
+
+    def _cheapest(self, nodes: int) -> str | None:
+        return next((name for name in ("kill", "pause", "partition") if self._may_have(name, 0, nodes)), None)
 
     def _may_have(self, name: str, seed: int, nodes: int) -> bool:
         fault = self._faults.get(name)

@@ -253,9 +253,10 @@ class Search:
             process.interrupt()
         for process in list(self._running):
             verdict, begun = with_what_was_recorded(process.wait(), process.store), self._running.pop(process)
+            is_late = now - begun.ended > _fault_seconds(begun.case) + usual
             if verdict["valid"] in (True, False):
                 self._add(begun, verdict, process.store)
-            elif verdict.get("run") and now - begun.ended > _fault_seconds(begun.case) + usual:
+            elif verdict.get("run") and is_late and not begun.plan.safety_only:
                 self._add(begun, {**verdict, "reason": CUT_OFF}, process.store)
             else:
                 self.progress.cut_off += 1
