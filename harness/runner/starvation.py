@@ -10,7 +10,13 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 from splitbrain.systems.contract import SECOND
 
 from ..agent.load import Load, measure_load
-from ..judging.rules.thresholds import MAX_PRESSURE_PERCENT, MAX_SHARE_WAITING, MAX_STALL, MIN_SHARE_OF_A_CORE
+from ..judging.rules.thresholds import (
+    BUSY_SHARE_WAITING,
+    MAX_PRESSURE_PERCENT,
+    MAX_STALL,
+    MIN_SHARE_OF_A_CORE,
+    STARVED_SHARE_WAITING,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -34,6 +40,7 @@ class Starvation:
         self._host_loads: dict[str, list[Load]] = defaultdict(list)
         self._host_stalls: dict[str, int] = defaultdict(int)
         self._measured = -INTERVAL
+        self._holdups = Holdups()
 
     def include_hosts(self, backend: object) -> None:
         """Also measure on the hosts of a backend, if it has any."""
@@ -57,7 +64,10 @@ class Starvation:
         """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
         if longest_stall > MAX_STALL:
             return _stalled(longest_stall)
-        if shortage := _shortage(self._own_loads):
+        # A scheduler favours a process that has slept, so a sample may get a core while others wait.
+        if self._own_loads and (
+            shortage := _shortage(self._own_loads) or self._holdups.reason(STARVED_SHARE_WAITING)
+        ):
             return shortage
         for host, loads in self._host_loads.items():
             if self._host_stalls[host] > MAX_STALL:
@@ -77,12 +87,12 @@ class Holdups:
         """Take note of a time in which the controller's loop did not turn."""
         self._longest_stall = max(self._longest_stall, nanoseconds)
 
-    def reason(self) -> str:
-        """Return how it was held up, or ""."""
+    def reason(self, share: float = BUSY_SHARE_WAITING) -> str:
+        """Return how it was held up, or "". It may have waited for a core for a `share` of its time."""
         if self._longest_stall > MAX_STALL:
             return _stalled(self._longest_stall)
         worked, waited = (now - before for now, before in zip(_scheduled(), self._before, strict=True))
-        if waited > max(SECOND, MAX_SHARE_WAITING * (worked + waited)):
+        if waited > max(SECOND, share * (worked + waited)):
             return f"splitbrain waited for a core for {waited / (worked + waited):.0%} of its working time"
         return ""
 

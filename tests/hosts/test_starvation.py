@@ -48,3 +48,13 @@ def test_what_held_up_the_controller_is_named(monkeypatch, worked, waited, stall
     holdups.add_stall(stall * SECOND)
     holdups.add_stall(0)
     assert holdups.reason() == reason
+
+
+@pytest.mark.parametrize(("waited", "is_starved"), [(7, False), (9, True)])
+def test_long_waits_for_a_core_are_starvation_although_the_samples_got_one(monkeypatch, waited, is_starved):
+    readings = iter([(0, 0), ((10 - waited) * SECOND, waited * SECOND)])
+    monkeypatch.setattr(starvation, "_scheduled", lambda: next(readings))
+    monkeypatch.setattr(starvation, "measure_load", lambda: IDLE)
+    meter = starvation.Starvation()
+    meter.measure(0)
+    assert bool(meter.reason()) is is_starved

@@ -77,8 +77,9 @@ MIN_SHARE_OF_A_CORE = 0.1
 """With a tenth of a core, the wait for a recovery still has a second of work in it."""
 MAX_STALL = 3 * SECOND
 """A controller that did not run for this long has let operations time out by itself."""
-MAX_SHARE_WAITING = 0.6
-"""A controller that waits for a core for more of its working time keeps neither its rate nor its plan."""
+BUSY_SHARE_WAITING, STARVED_SHARE_WAITING = 0.6, 0.8
+"""A controller that waits for a core for more of its working time than the first keeps neither its rate nor
+its plan. Beyond the second, nodes that are always at work may miss their deadlines too."""
 MAX_PRESSURE_PERCENT = 40.0
 """If all processes wait for memory or a disk for more of the time, a single sync can take seconds."""
 

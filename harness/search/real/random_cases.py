@@ -60,7 +60,8 @@ class RandomCases:
             return weather_case(self._space, next(self._generator.seeds), turn // WEATHER_PERIOD, seconds)
         if not turn:
             # With the default settings, so that a first finding owes nothing to an unusual one.
-            return self._generator.opening(seconds) or self._generator.fresh(seconds, is_plain=True)
+            opening = None if self._dense else self._generator.opening(seconds)  # its load is for servers
+            return opening or self._generator.fresh(seconds, is_plain=True)
         if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]
