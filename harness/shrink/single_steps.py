@@ -3,6 +3,8 @@
 Heartbeats, and the answers of nodes that no majority needs, remain when all faults and operations are
 minimal. A message that is left out is lost, and a timer that is left out is late (`backends/sim/steps.py`).
 So this is fair only to a system that claims to survive losses, or pauses, which make timers late.
+
+A message that a fault has stopped is never left out. The run would fail without it, but it shows the cause.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from msgspec.structs import replace
 from splitbrain.systems.external import External
 
 from ..backends.sim import steps
-from ..backends.sim.steps import MessageStep, TimerStep, steps_of
+from ..backends.sim.steps import MessageStep, TimerStep, steps_of, stopped_by_faults
 from .delta_debugging import thin
 from .remove import LIVE
 
@@ -40,12 +42,13 @@ def applies(resolved: Resolved, kind: str) -> bool:
 def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:
     """Confine the run to ever fewer of its steps, or of groups of them. The facts need a trace."""
     assert facts.outcome.trace is not None
-    taken = dict(steps_of(facts.outcome.trace.entries, until=facts.evidence()[1]))
+    entries, until = facts.outcome.trace.entries, facts.evidence()[1]
+    taken = dict(steps_of(entries, until)) | dict.fromkeys(stopped_by_faults(entries, until), True)
     tolerated = facts.outcome.system.tolerated()
     kinds = tuple(
         kind for kind, fault in ((MessageStep, "lossy"), (TimerStep, "pause")) if fault in tolerated
     )
-    optional = [step for step, continues in taken.items() if isinstance(step, kinds) and not continues]
+    optional = [step for step, stays in taken.items() if isinstance(step, kinds) and not stays]
 
     def confined(groups: Sequence[object]) -> RunSpec:
         kept = set(groups)

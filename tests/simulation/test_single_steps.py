@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.backends.sim.steps import MessageStep, Steps, TimerStep, steps_of
+from splitbrain.backends.sim.steps import MessageStep, Steps, TimerStep, steps_of, stopped_by_faults
 from splitbrain.plugins import registry
 from splitbrain.replay.file import read_replay
 from splitbrain.replay.regression import retest
@@ -63,6 +63,14 @@ def test_only_what_a_system_tolerates_is_left_out(lacking, kept):
         kept.messages is None,
         kept.timers is None,
     )
+
+
+def test_a_message_that_a_partition_drops_stays_in_the_story():
+    facts = facts_of(WHOLE)
+    dropped = set(stopped_by_faults(facts.outcome.trace.entries, facts.evidence()[1]))
+    [smallest] = next(single_steps(WHOLE, facts))
+    assert dropped
+    assert dropped <= set(smallest.steps.messages)
 
 
 def test_a_replay_whose_short_run_passes_is_tried_with_all_its_steps():

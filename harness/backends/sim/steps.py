@@ -87,3 +87,16 @@ def steps_of(entries: Iterable[TraceEntry], until: int) -> Iterator[tuple[Messag
             delays[each.node, each.fields[0]] = each.fields[1]
         elif each.kind == "timer":
             yield TimerStep(each.time, each.node, each.fields), delays[each.node, each.fields] <= 0
+
+
+def stopped_by_faults(entries: Iterable[TraceEntry], until: int) -> Iterator[MessageStep]:
+    """Yield the messages of a trace, up to a time, that a fault of their link kept from arriving."""
+    sent: dict[int, TraceEntry] = {}
+    for each in entries:
+        if each.time > until:
+            return
+        if each.kind == "send":
+            sent[each.message] = each
+        elif each.kind == "lost" and each.fields in ("policy", "cut", "struck") and each.message in sent:
+            origin = sent[each.message]
+            yield MessageStep(origin.time, origin.node, origin.peer, origin.fields.get("type", ""))
