@@ -87,6 +87,12 @@ GATES = {
 """The condition of each sanity check. All must hold for a run to be valid."""
 
 
+class Aside(str):
+    """A remark that asks nothing of the reader if the verdict is valid. Then only `--verbose` shows it."""
+
+    __slots__ = ()
+
+
 class Cause(StrEnum):
     """Why a verdict is unknown. It is stored, so that rewording a message changes no result."""
 
@@ -241,10 +247,14 @@ class Verdict:
             "measurements",
             "sensitivity",
             "coverage",
-            "remarks",
         )
+        asides = document.get("asides", ())
         return cls(
             **{name: document[name] for name in (*plain, "replay", "context") if name in document},
+            remarks=[
+                Aside(remark) if place in asides else remark
+                for place, remark in enumerate(document.get("remarks", ()))
+            ],
             checks=checks,
             certificates={c["checker"]: c["certificate"] for c in document["checks"] if c.get("certificate")},
             gates=[Gate(**gate) for gate in document["gates"]],
@@ -253,6 +263,7 @@ class Verdict:
 
     def to_json(self) -> dict[str, Any]:
         """Return the verdict as `--json` prints it. Times are seconds."""
+        asides = [place for place, remark in enumerate(self.remarks) if isinstance(remark, Aside)]
         subject = {"error": self.error, "file": self.file, "run": self.run, "trace": self.trace}
         return {
             "valid": self.valid,
@@ -282,7 +293,8 @@ class Verdict:
             "measurements": dict(self.measurements),
             "sensitivity": self.sensitivity,
             "coverage": {**self.coverage, **old_coverage(self.sensitivity)},
-            "remarks": list(self.remarks),
+            "remarks": list(map(str, self.remarks)),
+            **({"asides": asides} if asides else {}),
             "replay": self.replay,
             **({} if self.context is None else {"context": self.context}),
         }

@@ -58,7 +58,7 @@ def follow(path: Path, options: CheckOptions, check: Check) -> Verdict:
     """
     options = with_remembered(path, options)
     if options != CheckOptions(model=options.model, initial=options.initial, timeout=options.timeout):
-        raise UsageError("--follow supports only the options --model, --initial, --timeout and --json.")
+        raise UsageError("--follow supports only the options --model, --initial, --time-limit and --json.")
     try:
         return _Following(path, options, check).verdict()
     except (OSError, HistoryError, ModelMismatch) as error:
@@ -126,7 +126,7 @@ class _Following:
         if head.valid is not True:
             return "unknown", f"The first {HEAD_LINES:,} lines are undecided; {WITHOUT_FOLLOW}. {head.reason}"
         if stream.undecided:
-            reason = f"{stream.undecided:,} keys were not decided within --timeout in the last check."
+            reason = f"{stream.undecided:,} keys were not decided within --time-limit in the last check."
             return "unknown", reason
         reason = f"{stream.completed:,} completed operations have a linearization, up to the last line read."
         return True, reason

@@ -38,7 +38,8 @@ Watch: TypeAlias = "Callable[[str, Budget], AbstractContextManager[Any]]"
 Target: TypeAlias = "str | os.PathLike[str] | None"
 
 ADVICE = {
-    "time limit": "A longer --timeout may help.",
+    "time limit": "A longer --time-limit may help. A history is much quicker to decide if no value is "
+    "written twice, if each key has few clients, and if few operations time out.",
     "memory limit": "More --max-memory may help.",
     "memory of this machine": "A machine with more memory may help, or fewer operations that never returned.",
     "nothing was tested": "Check that completed operations have the type ok, and not fail or info.",

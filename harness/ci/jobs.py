@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .needs import Needs
 
 STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
-EXPORT = f"splitbrain serve --store {STORE} --export {PAGES}"
+EXPORT = f"splitbrain serve --store {STORE} --html {PAGES}"
 IF_STORED = f"test ! -d {STORE} ||"
 """Begins a command that needs a store. The first night has none, and nor has a job whose run was refused."""
 SEED = '--seed "${SEED:-0}"'
@@ -158,14 +158,14 @@ class Job:
             tests[f"Run {name} on real processes"] = Step(command(("run", system, *limit), self.options))
             if search_options is not None:
                 tests[f"Search {name} in simulation"] = Step(
-                    command(("explore", system, "--time", seconds), search_options)
+                    command(("explore", system, "--time-limit", seconds), search_options)
                 )
             if night_options is not None:
                 # A known bug must not end the search. `reports` shrinks the findings that need attention.
                 words = (
                     "explore",
                     system,
-                    "--time",
+                    "--time-limit",
                     f"{self.night_seconds:g}",
                     "--keep-going",
                     "--shrink",

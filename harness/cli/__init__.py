@@ -14,7 +14,8 @@ import click
 
 from ..errors import meant
 from ..plugins.allowed_code import OPTION, allow
-from .help import TASKS, TOPICS, VERBS, write_section
+from .help import HELP_ALL, LISTS, MAIN_VERBS, TASKS, TOPICS, VERBS, shows_all, write_section
+from .names import EARLIER_VERBS, JEPSEN_VERBS
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -50,17 +51,19 @@ class VerbGroup(click.Group):
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002  click's signature
         """Return the verbs in the order of the table."""
-        return list(VERBS)
+        return [*VERBS, *EARLIER_VERBS]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002  click's signature
         """Import a verb's command."""
+        cmd_name = EARLIER_VERBS.get(cmd_name, cmd_name)
         if cmd_name not in VERBS:
             return None
         if not hasattr(os, "fork") and cmd_name not in PORTABLE_VERBS:
             from ..support.platforms import needs_linux  # noqa: PLC0415  keeps start-up fast
 
             raise needs_linux(f"`splitbrain {cmd_name}`")
-        loaded = getattr(import_module(f"splitbrain.cli.{_module(cmd_name)}"), cmd_name)
+        function = "promises" if cmd_name == "properties" else cmd_name
+        loaded = getattr(import_module(f"splitbrain.cli.{_module(function)}"), function)
         assert isinstance(loaded, click.Command)
         inner = getattr(loaded, "commands", {})
         for each in (loaded, *(inner[name] for name in VERBS_WITH_ALLOW if name in inner)):
@@ -70,8 +73,16 @@ class VerbGroup(click.Group):
             loaded.epilog = f"\b\nExample:\n  $ splitbrain {cmd_name} {VERBS[cmd_name].example}".rstrip()
         return loaded
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002  click's signature
-        """List the verbs by task, without importing them."""
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the main verbs, or all of them by task, without importing them."""
+        if not shows_all(ctx):
+            rows = [(name, VERBS[name].summary) for name in MAIN_VERBS]
+            rows.append(("list KIND", f"List the {', '.join(LISTS[:-1])} or {LISTS[-1]}."))
+            write_section(formatter, "Main commands", rows, f"run {VERBS['run'].example}")
+            others = [name for name in VERBS if name not in (*MAIN_VERBS, *LISTS)]
+            with formatter.section("Other commands, which --help-all describes"):
+                formatter.write_text(", ".join(others))
+            return
         for task, verbs in TASKS.items():
             first = next(iter(verbs))
             rows = [(name.ljust(max(map(len, VERBS))), verb.summary) for name, verb in verbs.items()]
@@ -92,9 +103,14 @@ class VerbGroup(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Name the known verbs where an unknown one is given."""
-        if args and args[0] not in VERBS and not args[0].startswith("-"):
+        if args[:1] == ["list"]:
+            args = args[1:]
+            if not args or args[0] not in LISTS:
+                raise click.UsageError(f"Say what to list: {', '.join(LISTS)}.")
+        if args and args[0] not in self.list_commands(ctx) and not args[0].startswith("-"):
+            hint = meant(JEPSEN_VERBS.get(args[0], args[0]), VERBS)
             raise click.UsageError(
-                f"There is no subcommand {args[0]!r}{meant(args[0], VERBS)}; choose from {', '.join(VERBS)}."
+                f"There is no subcommand {args[0]!r}{hint}; choose from {', '.join(VERBS)}."
             )
         return super().resolve_command(ctx, args)
 
@@ -115,6 +131,7 @@ def _print_completion(context: click.Context, _parameter: click.Parameter, shell
 
 @click.group(
     cls=VerbGroup,
+    params=[HELP_ALL],
     no_args_is_help=False,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100, "show_default": True},
 )

@@ -24,6 +24,7 @@ from ..support.workers import cores
 from ..verdict import KINDS, exit_code
 from .help import OptionsByTopic
 from .lists import show
+from .names import option
 from .options import (
     FILE,
     POSITIVE,
@@ -70,11 +71,13 @@ def _fault_sets(
     help="Search under these faults instead of the default ones. Each use adds a column.",
 )
 @time_option("Seconds per bug [default: 60, on processes 120].")
-@click.option(
+@option(
+    "--runs",
     "--seeds",
+    "seeds",
     type=POSITIVE,
     metavar="N",
-    help="Maximum runs per bug. Unlike --time, this gives the same result on a busy machine.",
+    help="Maximum runs per bug. Unlike --time-limit, this gives the same result on a busy machine.",
 )
 @click.option("--tries", type=POSITIVE, metavar="N", help="Repeat each search N times [default: 1].")
 @click.option("--no-controls", is_flag=True, help="Skip the runs without a bug, which also measure coverage.")

@@ -11,6 +11,7 @@ from splitbrain.histories.readers.names import MAPPABLE
 
 from ..analysis.options import ANY, CHOICES, load_reading, parse_initial
 from ..errors import UsageError
+from .names import option
 from .options import BUDGET, FILE, PATH, POSITIVE, all_of
 
 if TYPE_CHECKING:
@@ -142,8 +143,10 @@ check_options = all_of(
         "Whether a failed cas is ignored, or proves that the value differed (observed).",
         default="ignored",
     ),
-    click.option(
+    option(
         "--consistency",
+        "--consistency-models",
+        "consistency",
         metavar="LEVEL",
         help="The consistency model: linearizable, sequential, causal or session-guarantees, or for"
         " transactions an isolation level such as serializable, by any of Elle's names"
@@ -155,8 +158,10 @@ check_options = all_of(
     _choice(
         "--method", f"Use one algorithm only: {', '.join(CHOICES['method'])}.", default="auto", metavar="NAME"
     ),
-    click.option(
+    option(
+        "--time-limit",
         "--timeout",
+        "timeout",
         type=BUDGET,
         metavar="SECONDS",
         help="Time limit for each file, not counting reading. Beyond it the verdict is UNKNOWN.",
@@ -170,8 +175,10 @@ check_options = all_of(
 )
 file_options = all_of(
     click.option("--certificate", type=FILE, help="Write the proof of the verdict, for `splitbrain verify`."),
-    click.option(
+    option(
+        "--html",
         "--witness",
+        "witness",
         type=FILE,
         metavar="OUT.html",
         help="Write the history and its violations as a page for a browser.",

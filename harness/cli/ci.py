@@ -27,6 +27,8 @@ from .run import refuse_extra_arguments, run
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+OF_ONE_RUN = frozenset({"--time-limit", "--runs", "--junit"})
+"""`explore` has these options too, but there they are about the whole search."""
 AFTER_DASHES = "splitbrain.after_dashes"
 RUN_SECONDS = 60.0
 
@@ -60,7 +62,7 @@ class _Command(click.Command):
     "--night",
     type=SECONDS,
     metavar="S",
-    help="Seconds for a night's search of each server [default: --time if given, or else 1800].",
+    help="Seconds for a night's search of each server [default: --time-limit if given, or else 1800].",
 )
 @click.option(
     "--output",
@@ -141,7 +143,7 @@ def _systems_and_options(system: str, rest: Sequence[str]) -> tuple[list[str], t
 def _night_options(system: str, options: Sequence[str]) -> tuple[str, ...] | None:
     """Return the options of `run` that `explore` has too, as they were typed. None: it can't follow them."""
     typed, _, given = run.make_parser(click.Context(run)).parse_args([system, *options])
-    shared = {flag for parameter in explore.params for flag in parameter.opts}
+    shared = {flag for parameter in explore.params for flag in parameter.opts} - OF_ONE_RUN
     words = []
     for parameter in dict.fromkeys(given):
         if isinstance(parameter, click.Option) and not parameter.is_flag and parameter.opts[0] in shared:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 @click.option(
     "--cause",
     is_flag=True,
-    help="Find when a simulated failure became inevitable. --timeout limits the search.",
+    help="Find when a simulated failure became inevitable. --time-limit limits the search.",
 )
 @click.option(
     "--lines", is_flag=True, help="Show a simulated failure's story, and guess at the faulty lines."
@@ -58,7 +58,7 @@ def explain(
     explanation is the field `explanation`.
 
     For a replay file you get its story, and the handlers behind it. --cause reruns a simulated failure from
-    many points with other random choices, to find the events that decided it; --witness draws them on a page.
+    many points with other random choices, to find the events that decided it; --html draws them on a page.
     """
     if key is not None:
         return _list_key(without_latest(file), key, around, CheckOptions(**options), json_output=json_output)

@@ -35,6 +35,7 @@ from ..verdict import exit_code
 from .explore_real import explore_real, usual_backend
 from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
 from .help import OptionsByTopic
+from .names import option
 from .options import (
     BUDGET,
     JOBS,
@@ -42,9 +43,11 @@ from .options import (
     emit,
     is_verbose,
     json_option,
+    junit_option,
     store_option,
     time_option,
     verbose_option,
+    write_junit_if_asked,
 )
 from .run import find_hosts
 from .run_flags import build_options, hosts_option, run_flag
@@ -71,8 +74,16 @@ MAX_UNDECIDED_KEPT = 3
 )
 @run_flag("hosts")
 @hosts_option
-@click.option("--seeds", type=click.IntRange(min=1), metavar="N", help="Maximum number of runs.")
-@time_option("Time limit in seconds [default without --seeds: 60, on processes 300].")
+@option(
+    "--runs",
+    "--seeds",
+    "--test-count",
+    "seeds",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Maximum number of runs.",
+)
+@time_option("Time limit in seconds [default without --runs: 60, on processes 300].")
 @click.option("--seed", "first", type=click.IntRange(min=0), default=0, help="The first seed.")
 @click.option(
     "--jobs",
@@ -116,6 +127,7 @@ MAX_UNDECIDED_KEPT = 3
     is_flag=True,
     help="Show how often each protocol rule ran under each fault. Halves the speed.",
 )
+@junit_option
 @store_option
 @verbose_option
 @json_option
@@ -196,6 +208,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     first = _run_verdict(each["file"] for each in verdict["violations"])
     shown = {"table": options["coverage"], "verbose": is_verbose()}
     emit(json.dumps(verdict) if json_output else render_campaign(verdict, first, **shown))
+    write_junit_if_asked([verdict])
     return exit_code(verdict)
 
 
@@ -267,6 +280,7 @@ def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_o
             files[kind] = _keep(crashed, {kind: crash.summary}, store)
     verdict = verdict_of_crashes(search, files)
     emit(json.dumps(verdict) if json_output else render_crashes(verdict, _run_verdict(files.values())))
+    write_junit_if_asked([verdict])
     return exit_code(verdict)
 
 

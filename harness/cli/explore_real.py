@@ -31,7 +31,7 @@ from ..shrink.real import DEFAULT_TIME
 from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
 from ..verdict import exit_code
-from .options import emit
+from .options import emit, write_junit_if_asked
 from .shrink_real import show_step
 
 if TYPE_CHECKING:
@@ -128,4 +128,5 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         if json_output
         else render_search(verdict, first, is_foreign=can(space.system, FOREIGN))
     )
+    write_junit_if_asked([verdict])
     return exit_code(verdict)

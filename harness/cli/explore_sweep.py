@@ -30,7 +30,7 @@ from ..sweep.sweep import Sweep
 from ..sweep.verdict import tiers_of, verdict_of_sweep
 from ..verdict import exit_code
 from .explore_real import run_options, until_enough
-from .options import emit
+from .options import emit, write_junit_if_asked
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -72,6 +72,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     grid.save(folder / STATE)
     write_text(folder / PAGE, render_sweep_page(verdict))
     emit(json.dumps(verdict) if json_output else render_sweep(verdict))
+    write_junit_if_asked([verdict])
     return exit_code(verdict)
 
 

@@ -26,7 +26,7 @@ TASKS = {
         "run": Verb(
             "Deploy a system, inject faults under load, and check it.", "raft --faults partition,kill"
         ),
-        "explore": Verb("Search many seeds for a run that breaks a system.", "raft --time 60"),
+        "explore": Verb("Search many seeds for a run that breaks a system.", "raft --time-limit 60"),
         "sql": Verb("List the anomalies that each isolation level of a database allows.", "sqlite:"),
         "init": Verb("Write a starter adapter for your own server.", "mydb.py"),
         "maelstrom": Verb("Test a program with Maelstrom's own command line.", "test -w echo --bin ./node"),
@@ -44,7 +44,7 @@ TASKS = {
         "report": Verb("Write a run as a page for a browser.", "store/raft/latest"),
         "explain": Verb("Show the whole evidence for a verdict.", "store/raft/latest"),
         "shrink": Verb("Reduce a failing run to the smallest that still fails.", "store/raft/latest"),
-        "replay": Verb("Repeat a run or a replay file.", "shrunk-LIN.json --narrative"),
+        "replay": Verb("Repeat a run or a replay file.", "shrunk-LIN.json --story"),
         "bisect": Verb("Find the commit that introduced a failure.", "shrunk-LIN.json --good v1.0"),
     },
     "Automate and track": {
@@ -52,18 +52,32 @@ TASKS = {
         "ci": Verb("Write a job for GitHub or GitLab, or a container file.", "github raft"),
         "runs": Verb("Search, compare and prune stored runs.", "--verdict invalid"),
         "findings": Verb("List failures by symptom, and mark them known or fixed.", "--system raft"),
-        "serve": Verb("Browse the stored runs, or export them as pages.", "--export pages"),
+        "serve": Verb("Browse the stored runs, or export them as pages.", "--html pages"),
     },
     "List what is available": {
         "systems": Verb("The systems under test, and their settings.", "raft"),
         "workloads": Verb("The workloads that clients can run."),
         "faults": Verb("The faults that can be injected, or those of a system."),
-        "promises": Verb("The properties that a system can be checked for."),
+        "properties": Verb("The properties that a system can be checked for."),
         "models": Verb("The data types that histories are checked against."),
         "bugs": Verb("The seeded bugs, and how quickly they are detected.", "raft"),
     },
 }
 VERBS = {name: verb for verbs in TASKS.values() for name, verb in verbs.items()}
+LISTS = tuple(TASKS["List what is available"])
+"""Each of these may also be typed as `list KIND`."""
+MAIN_VERBS = ("run", "explore", "init", "check", "report", "shrink", "replay", "campaign")
+_OF_A_CHECK = "--model --consistency --initial --format --map --time-limit"
+MAIN_OPTIONS = {
+    "run": "--faults --workload --time-limit --rate --concurrency --nodes --on --host --seed --setting "
+    "--plan --runs --verbose",
+    "explore": "--time-limit --runs --faults --workload --nodes --on --host --setting --seed --keep-going "
+    "--sweep",
+    "check": f"{_OF_A_CHECK} --show-reading --html --verbose --json",
+    "explain": f"{_OF_A_CHECK} --cause --html",
+    "report": f"--issue {_OF_A_CHECK}",
+}
+"""The options that `--help` shows. `--help-all` has the others, and both have all for other subcommands."""
 
 
 class Topic(NamedTuple):
@@ -86,12 +100,12 @@ _HISTORIES = (
         "--model --initial --nil-reads --failed-cas --consistency --assume",
         "history.edn --consistency snapshot-isolation",
     ),
-    Topic("The search", "--method --timeout --max-memory", "history.edn --timeout 600"),
+    Topic("The search", "--method --time-limit --max-memory", "history.edn --time-limit 600"),
     Topic("Simulated runs", "--cause --lines", "shrunk-LIN.json --cause"),
     Topic(
         "Output",
-        "--witness --dot --certificate --junit --sensitivity --verbose --json",
-        "history.edn --witness witness.html",
+        "--html --dot --certificate --junit --sensitivity --verbose --json",
+        "history.edn --html witness.html",
     ),
 )
 _BUILDS = Topic(
@@ -111,7 +125,7 @@ TOPICS = {
         ),
         Topic(
             "The load",
-            "--workload --workload-option --time-limit --rate --concurrency --operation-timeout",
+            "--workload --workload-option --time-limit --rate --concurrency --operation-timeout --runs",
             "etcd --rate 0 --concurrency 12",
         ),
         Topic(
@@ -120,13 +134,17 @@ TOPICS = {
             "etcd --faults partition,kill --seed 7",
         ),
         _IDLE_TIME,
-        Topic("Checks", "--promise --require --fail-fast --leave-running", 'raft --require "p99<=50ms"'),
-        Topic("Output", "--store --verbose --json", "raft --store /tmp/runs --json"),
+        Topic(
+            "Checks",
+            "--consistency --property --require --fail-fast --leave-running",
+            'raft --require "p99<=50ms"',
+        ),
+        Topic("Output", "--junit --store --verbose --json", "raft --store /tmp/runs --json"),
     ),
     "explore": (
         Topic(
             "What is tested",
-            "--on --host --hosts --nodes --setting --workload --workload-option --faults --promise --bug "
+            "--on --host --hosts --nodes --setting --workload --workload-option --faults --property --bug "
             "--disk --spare",
             "raft --faults partition",
         ),
@@ -134,11 +152,13 @@ TOPICS = {
         _BUILDS,
         _PROJECTS,
         Topic(
-            "How long", "--time --seeds --seed --jobs --keep-going --shrink", "raft --seeds 1000 --keep-going"
+            "How long",
+            "--time-limit --runs --seed --jobs --keep-going --shrink",
+            "raft --runs 1000 --keep-going",
         ),
         Topic("Every step", "--sweep --steps --lease --resume --fail-fast", "./myapp.py:MyApp --sweep"),
         Topic("Other ways to search", "--every-crash --case", "kv --every-crash"),
-        Topic("Output", "--coverage --store --verbose --json", "raft --coverage"),
+        Topic("Output", "--coverage --junit --store --verbose --json", "raft --coverage"),
     ),
     "check": _HISTORIES,
     "explain": _HISTORIES,
@@ -149,21 +169,21 @@ TOPICS = {
     "replay": (
         Topic(
             "With other code",
-            "--bug --without-bug --revision --build --system --time",
+            "--bug --without-bug --revision --build --system --time-limit",
             "shrunk-LIN.json --revision v1.0",
         ),
         Topic("A run that skipped idle time", "--true-time", "store/celery/latest --true-time"),
         Topic("A real run in simulation", "--on --search --kind", "store/raft/latest --on sim --search"),
         Topic(
             "Output",
-            "--narrative --svg --output --store --verbose --json",
+            "--story --svg --output --store --verbose --json",
             "shrunk-LIN.json --svg messages.svg",
         ),
     ),
     "bugs": (
         Topic(
             "Measuring detection",
-            "--matrix --bug --on --faults --time --seeds --tries --no-controls --jobs",
+            "--matrix --bug --on --faults --time-limit --runs --tries --no-controls --jobs",
             "kv --matrix",
         ),
         Topic("Output", "--results --html --store --verbose --json", "kv --matrix --html matrix.html"),
@@ -171,8 +191,34 @@ TOPICS = {
 }
 
 
+def _print_all_help(context: click.Context, _parameter: click.Parameter, is_given: object) -> None:
+    if is_given and not context.resilient_parsing:
+        context.meta["help-all"] = True
+        click.echo(context.get_help())
+        context.exit()
+
+
+def shows_all(context: click.Context) -> bool:
+    """Return whether help was asked for with `--help-all`."""
+    return "help-all" in context.meta
+
+
+HELP_ALL = click.Option(
+    ["--help-all"],
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_print_all_help,
+    help="Show the whole help, with all that this leaves out.",
+)
+
+
 class OptionsByTopic(click.Command):
     """A subcommand whose options are listed under its `TOPICS`."""
+
+    def get_params(self, ctx: click.Context) -> list[click.Parameter]:
+        """Add `--help-all`, if `--help` leaves options out."""
+        return [*super().get_params(ctx), *([HELP_ALL] if self.name in MAIN_OPTIONS else [])]
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write a section for each topic, with its example."""
@@ -181,6 +227,10 @@ class OptionsByTopic(click.Command):
             for each in self.get_params(ctx)
             if isinstance(each, click.Option) and (record := each.get_help_record(ctx)) is not None
         }
+        if self.name in MAIN_OPTIONS and not shows_all(ctx):
+            main = [records[each] for each in (*MAIN_OPTIONS[self.name].split(), "--help-all")]
+            write_section(formatter, "Main options", main, f"{self.name} {VERBS[self.name].example}")
+            return
         for topic in TOPICS[str(self.name)]:
             if own := [records.pop(each) for each in topic.options.split() if each in records]:
                 write_section(formatter, topic.title, own, f"{self.name} {topic.example}")

@@ -112,10 +112,10 @@ def _describe_workload(name: str, *, json_output: bool) -> None:
     emit("\n".join(lines))
 
 
-@click.command()
+@click.command("properties")
 @json_option
 def promises(*, json_output: bool) -> None:
-    """List the properties that can be checked. `run --promise NAME` adds one to the system's own."""
+    """List the properties that can be checked. `run --property NAME` adds one to the system's own."""
     of_history = [{"name": name, "summary": summary} for name, summary in CONSISTENCY_MODELS.items()]
     show("promises", of_history + _summaries("promises"), json_output=json_output)
 

@@ -13,13 +13,14 @@ from ..report.mutate import render_mutants, render_survivors
 from ..report.progress import LiveLine
 from ..search.generate.space import Limits
 from ..support.workers import cores
+from .names import option
 from .options import WholeNumber, emit, jobs_option, json_option, time_option
 from .run_flags import run_flag
 
 
 @click.command()
 @click.argument("system")
-@click.option("--seeds", type=WholeNumber(1), default=200, metavar="N", help="Runs per mutant.")
+@option("--runs", "--seeds", "seeds", type=WholeNumber(1), default=200, metavar="N", help="Runs per mutant.")
 @time_option("Time limit per mutant, in seconds.", default=120)
 @click.option(
     "--only", multiple=True, metavar="TEXT", help="Mutate files or methods whose name contains TEXT."

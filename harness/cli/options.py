@@ -12,9 +12,10 @@ import click
 
 from .. import limits
 from ..support.terminal import write_commands
+from .names import option
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping, Sequence
 
     from click.shell_completion import CompletionItem
 
@@ -120,8 +121,8 @@ PATH, FILE = click.Path(path_type=Path), click.Path(path_type=Path, dir_okay=Fal
 
 
 def time_option(text: str, default: float | None = None) -> Callable[[F], F]:
-    """Return `--time`, which a command gets as `seconds`."""
-    return click.option("--time", "seconds", type=SECONDS, default=default, metavar="S", help=text)
+    """Return `--time-limit`, which a command gets as `seconds`."""
+    return option("--time-limit", "--time", "seconds", type=SECONDS, default=default, metavar="S", help=text)
 
 
 build_option = click.option(
@@ -138,7 +139,7 @@ def names_option(flag: str, parameter: str, text: str) -> Callable[[F], F]:
 
 def all_of(*options: Callable[[Any], Any]) -> Callable[[F], F]:
     """Return a decorator that adds these options to a command."""
-    return lambda command: reduce(lambda decorated, option: option(decorated), reversed(options), command)
+    return lambda command: reduce(lambda decorated, each: each(decorated), reversed(options), command)
 
 
 jobs_option = click.option("--jobs", type=JOBS, metavar="J", help="Worker processes [default: one per core].")
@@ -178,6 +179,33 @@ def is_verbose() -> bool:
     """Whether the running subcommand was given --verbose."""
     context = click.get_current_context(silent=True)
     return context is not None and bool(context.meta.get("verbose"))
+
+
+def _remember_junit(context: click.Context, _parameter: click.Parameter, target: Path | None) -> None:
+    if target is not None:
+        from ..report.output_files import check_writable  # noqa: PLC0415  keeps --help fast
+
+        check_writable("--junit", target)
+    context.meta["junit"] = target
+
+
+junit_option = click.option(
+    "--junit",
+    type=FILE,
+    metavar="OUT.xml",
+    expose_value=False,
+    callback=_remember_junit,
+    help="Write the result as JUnit XML too, for a CI system.",
+)
+
+
+def write_junit_if_asked(verdicts: Sequence[Mapping[str, Any]]) -> None:
+    """Write verdicts to the file that the running subcommand's `junit_option` names, if it names one."""
+    context = click.get_current_context(silent=True)
+    if context is not None and (target := context.meta.get("junit")):
+        from ..report.output_files import write_junit  # noqa: PLC0415  as above
+
+        write_junit(target, verdicts)
 
 
 def emit(text: str, *, commands: bool = False) -> None:

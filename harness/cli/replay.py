@@ -34,6 +34,7 @@ from ..store.directory import RunDirectory, is_run, without_latest
 from ..store.recognise import SQL_SCRIPT, is_sql_witness
 from ..support.server_settings import TRUE_TIME
 from .help import OptionsByTopic
+from .names import option
 from .options import (
     PATH,
     build_option,
@@ -74,7 +75,7 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 @click.option("--system", metavar="NAME", help="Fail if FILE is not a replay of this system.")
 @click.option("--revision", metavar="REV", help="Run the code that your system had in this revision.")
 @build_option
-@click.option("--narrative", is_flag=True, help="Print the run's story, step by step.")
+@option("--story", "--narrative", "narrative", is_flag=True, help="Print the run's story, step by step.")
 @click.option("--svg", type=PATH, help="Write a message diagram to this file.")
 @store_option
 @verbose_option
@@ -124,7 +125,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
 
 
 def _no_options(options: dict[str, Any], names: tuple[str, ...], why: str) -> None:
-    flags = {"bugs": "--bug", "fixed": "--without-bug", "true_time": "--true-time"}
+    flags = {"bugs": "--bug", "fixed": "--without-bug", "true_time": "--true-time", "narrative": "--story"}
     for name in names:
         if options[name]:
             raise UsageError(f"{flags.get(name, '--' + name)} {why}.")
@@ -258,7 +259,7 @@ def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bo
         also = f" Other violations were seen, which --kind can select: {seen}." if seen else ""
         sentence = (
             f"No {kind} violation in {found.runs} simulated runs like {directory.path}; "
-            f"search for longer with --time.{also}"
+            f"search for longer with --time-limit.{also}"
         )
         document = {"valid": "unknown", "reason": sentence, "runs": found.runs, "kinds": dict(found.others)}
         emit(json.dumps(document) if json_output else sentence)

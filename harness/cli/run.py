@@ -8,15 +8,19 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import UsageError
+from ..errors import INVALID, UNKNOWN, UsageError
 from .help import OptionsByTopic
+from .names import option
 from .options import (
+    POSITIVE,
     completing,
     emit,
     is_verbose,
     json_option,
+    junit_option,
     store_option,
     verbose_option,
+    write_junit_if_asked,
 )
 from .run_flags import all_run_flags, hosts_option
 
@@ -37,9 +41,23 @@ if TYPE_CHECKING:
 @all_run_flags
 @hosts_option
 @click.option("--fail-fast", is_flag=True, help="Check during the run, and stop at the first violation.")
-@click.option(
-    "--leave-running", is_flag=True, help="Keep the nodes up after the run, for a look at them, until Ctrl-C."
+@option(
+    "--runs",
+    "--test-count",
+    "runs",
+    type=POSITIVE,
+    default=1,
+    metavar="N",
+    help="Repeat the test with the next seeds, until one run is INVALID.",
 )
+@option(
+    "--leave-running",
+    "--leave-db-running",
+    "leave_running",
+    is_flag=True,
+    help="Keep the nodes up after the run, for a look at them, until Ctrl-C.",
+)
+@junit_option
 @store_option
 @verbose_option
 @json_option
@@ -52,9 +70,10 @@ def run(
     fail_fast: bool,
     json_output: bool,
     leave_running: bool = False,
+    runs: int = 1,
     **options: Any,
 ) -> int:
-    """Deploy SYSTEM, inject faults while clients use it, and check its guarantees.
+    """Deploy SYSTEM, inject faults while clients use it, and check its answers.
 
     \b
     SYSTEM is one of:
@@ -75,15 +94,24 @@ def run(
     from ..backends.capabilities import is_simulated  # noqa: PLC0415  keeps --help fast
     from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
     from ..spec.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
+    from ..verdict import Cause  # noqa: PLC0415  keeps --help fast
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
-    prepared = prepare(RunOptions(**options, hosts=find_hosts(hosts, listed)))
-    if leave_running:
-        if is_simulated(prepared.spec.on) or prepared.spec.endpoints:
-            raise UsageError("--leave-running is for real nodes that splitbrain starts; leave it out.")
-        prepared = replace(prepared, leave_running=lambda text: click.echo(f"\n{text}", err=True))
-    return show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0].exit_code
+    asked, verdicts = RunOptions(**options, hosts=find_hosts(hosts, listed)), []
+    for _ in range(runs):
+        prepared = prepare(asked)
+        if leave_running:
+            if is_simulated(prepared.spec.on) or prepared.spec.endpoints:
+                raise UsageError("--leave-running is for real nodes that splitbrain starts; leave it out.")
+            prepared = replace(prepared, leave_running=lambda text: click.echo(f"\n{text}", err=True))
+        verdicts.append(verdict := show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0])
+        write_junit_if_asked([each.to_json() for each in verdicts])
+        if verdict.valid is False or Cause.INTERRUPTED in verdict.causes:
+            break
+        asked = replace(asked, seed=prepared.spec.seed + 1)
+    codes = {each.exit_code for each in verdicts}
+    return next((code for code in (INVALID, UNKNOWN) if code in codes), max(codes))
 
 
 def refuse_extra_arguments(system: str, arguments: tuple[str, ...]) -> None:

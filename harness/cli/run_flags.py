@@ -9,6 +9,7 @@ import click
 
 from ..limits import Bounds
 from ..spec.options import OF_A_RUNNING_SYSTEM, OPTIONS, flag_of, with_settings
+from . import names
 from .options import PATH, all_of, completing, number_within
 
 if TYPE_CHECKING:
@@ -25,23 +26,23 @@ def fault_names(
         return None
     if text == "none":
         return ()
-    names = tuple(name.strip() for name in text.split(",") if name.strip())
-    if not names:
+    faults = tuple(name.strip() for name in text.split(",") if name.strip())
+    if not faults:
         # An unset variable in a CI script must not pass for a run under faults.
         raise click.BadParameter("the list is empty; use none for a run without faults")
-    return names
+    return faults
 
 
 def run_flag(name: str, text: str = "") -> Callable[[F], F]:
     """Return the flag of an option. `text` is its help, where it means something else than for `run`."""
-    option = OPTIONS[name]
+    option, flag = OPTIONS[name], flag_of(name)
     kind: Any = None
     if isinstance(option.takes, Bounds):
         kind = number_within(option.takes)
     elif option.takes:
         kind = click.Choice(option.takes)
-    return click.option(
-        flag_of(name),
+    return names.option(
+        *names.OF_A_RUN.get(flag, [flag]),
         name,
         type=kind,
         metavar=option.metavar or None,
@@ -52,7 +53,7 @@ def run_flag(name: str, text: str = "") -> Callable[[F], F]:
     )
 
 
-def _flags(names: list[str]) -> Callable[[Callable[..., int]], Callable[..., int]]:
+def _flags(declared: list[str]) -> Callable[[Callable[..., int]], Callable[..., int]]:
     """Return a decorator that adds these flags. A flag that stands for a setting is passed in `settings`."""
 
     def decorate(command: Callable[..., int]) -> Callable[..., int]:
@@ -60,7 +61,7 @@ def _flags(names: list[str]) -> Callable[[Callable[..., int]], Callable[..., int
         def taking_settings(**options: Any) -> int:
             return command(**with_settings(options))
 
-        return all_of(*map(run_flag, names))(taking_settings)
+        return all_of(*map(run_flag, declared))(taking_settings)
 
     return decorate
 
@@ -70,6 +71,6 @@ build_options = _flags(
     [name for name, option in OPTIONS.items() if option.is_setting and name not in OF_A_RUNNING_SYSTEM]
 )
 """The flags for the servers that splitbrain starts."""
-hosts_option = click.option(
-    "--hosts", "listed", type=PATH, metavar="FILE", help="A file with one host per line."
+hosts_option = names.option(
+    "--hosts", "--nodes-file", "listed", type=PATH, metavar="FILE", help="A file with one host per line."
 )

@@ -12,6 +12,7 @@ from ..support.terminal import overwrite_line
 from ..web.export import export
 from ..web.server import Server
 from ..web.site import Site
+from .names import option
 from .options import emit, store_option
 from .runs import require_store
 
@@ -24,7 +25,8 @@ from .runs import require_store
 @click.option(
     "--port", type=click.IntRange(0, 65_535), default=8000, help="Port to listen on; 0 picks a free one."
 )
-@click.option(
+@option(
+    "--html",
     "--export",
     "folder",
     type=click.Path(path_type=Path, file_okay=False),
@@ -34,7 +36,7 @@ from .runs import require_store
 def serve(store: Path, *, host: str, port: int, folder: Path | None) -> None:
     """Serve a store as web pages: runs, findings, campaigns, coverage and trends.
 
-    Stop it with Ctrl-C. With --export the same pages are files that open from disk or any web server.
+    Stop it with Ctrl-C. With --html the same pages are files that open from disk or any web server.
     """
     require_store(store)
     if folder is not None:

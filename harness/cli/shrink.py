@@ -134,11 +134,11 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
 
 
 def summarise(before: Size, after: Size) -> str:
-    """Return the sizes before and after as "60 operations, 5 faults, 812 delays or losses -> 4, 1, 0"."""
+    """Return the sizes before and after as "From 60 operations, 5 faults, ... to 4 operations, ..."."""
     if before == after:
         return f"{before}; found no smaller case"
-    nodes = "" if before.nodes == after.nodes else f"; {before.nodes} nodes -> {after.nodes}"
-    return f"{before} -> {after.operations}, {after.faults}, {after.overrides}{nodes}"
+    nodes = "" if before.nodes == after.nodes else f", and from {before.nodes} nodes to {after.nodes}"
+    return f"From {before} to {after}{nodes}"
 
 
 class Progress:

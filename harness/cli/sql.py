@@ -22,6 +22,7 @@ from ..sql.files import is_temporary
 from ..sql.leftovers import remove_leftovers
 from ..sql.survey import Column, Surveyor, expectations, level_named
 from ..sql.witnesses import Spec, read_witness, repeat, store_witness
+from .names import option
 from .options import (
     COUNT,
     FILE,
@@ -49,8 +50,10 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
 # Not one argument, or click would repeat a second URL in its error, with the password.
 @click.argument("urls", metavar="URL", nargs=-1, required=True)
 @click.option("--replica", metavar="URL", help="Send the transactions that only read to this replica.")
-@click.option(
+@option(
+    "--consistency",
     "--expect",
+    "expect",
     multiple=True,
     metavar="[LEVEL=]DEFINITION",
     help="What the verdict is about, such as repeatable-read=snapshot-isolation [default: serializable].",
@@ -58,12 +61,14 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
 @click.option(
     "--level", "levels", multiple=True, metavar="LEVEL", help="Test only this level [default: all]."
 )
-@time_option(f"Seconds for all levels together [default: {DEFAULT_SECONDS:g}, unless --trials is given].")
-@click.option(
+@time_option(f"Seconds for all levels together [default: {DEFAULT_SECONDS:g}, unless --runs is given].")
+@option(
+    "--runs",
     "--trials",
+    "trials",
     type=POSITIVE,
     metavar="N",
-    help=f"Trials for each level [default: {DEFAULT_TRIALS}, unless --time is given].",
+    help=f"Trials for each level [default: {DEFAULT_TRIALS}, unless --time-limit is given].",
 )
 @click.option("--seed", type=COUNT, default=1, metavar="N", help="The seed of the random trials.")
 @click.option("--engine", metavar="NAME", help="Such as ./mine.py:Class [default: the URL's scheme].")

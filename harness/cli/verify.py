@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN, VALID
+from .names import option
 from .options import BUDGET, PATH, emit, json_option
 
 if TYPE_CHECKING:
@@ -23,8 +24,10 @@ EXIT_CODES = {False: INVALID, "unknown": UNKNOWN, True: VALID}
 @click.argument("certificate", metavar="[CERTIFICATE]", type=PATH)
 @click.argument("file", metavar="FILE|RUN", type=PATH, required=False)
 @json_option
-@click.option(
+@option(
+    "--time-limit",
     "--timeout",
+    "timeout",
     type=BUDGET,
     metavar="SECONDS",
     help="Time limit, not counting reading. Beyond it the answer is UNKNOWN [default: 100].",

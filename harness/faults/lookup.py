@@ -29,6 +29,11 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         UsageError: there is no such fault, or it can't be aimed like that.
     """
     plain, aim = split_aim(name)
+    if "=" in plain.rpartition(":")[2]:
+        raise UsageError(
+            f"{name!r} is not the name of a fault. To set a fault's parameters, write them in a fault plan, "
+            "and pass that with --plan."
+        )
     own = parts.faults_of_servers(system) if is_adapter(system) else {}
     if plain in own:
         found = registry.Plugin(plain, plain, None, own[plain])

@@ -83,7 +83,7 @@ class _Job:
         if campaign.stuck:
             return Result("crashed", reason=campaign.stuck)
         if campaign.runs < self.seeds:
-            return Result("undecided", reason=f"only {campaign.runs} seeds ran within --time")
+            return Result("undecided", reason=f"only {campaign.runs} seeds ran within --time-limit")
         summary = conclude(campaign, bugs=campaign.task.bugs)
         return Result("survived") if summary.valid is True else Result("undecided", reason=summary.reason)
 

@@ -99,12 +99,13 @@ class Regression:
                 f"The recorded schedule no longer shows the failure, but a nearby one does (run {self.runs})."
             )
         told = (
-            f"{self.reached} of {self.runs} nearby runs ({self.seeds} seeds) reached the recorded scenario "
-            f"and passed; the closest had {self.followed:.0%} of its steps"
+            f"the test was repeated {self.runs} times with small changes ({self.seeds} seeds), and "
+            f"{self.reached} of these runs got into the situation that had failed, and passed"
         )
         if self.result == "gone":
             return f"The failure is gone: {told}."
-        lacked = f" and lacked {', '.join(self.missing)}" if self.missing else ""
+        lacked = f". The closest run had {self.followed:.0%} of the recorded steps"
+        lacked += f" and lacked {', '.join(self.missing)}" if self.missing else ""
         return (
             f"The recorded scenario was not reached often enough to call the failure gone: {told}{lacked}. "
             f"That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more time, or use "

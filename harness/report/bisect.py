@@ -55,7 +55,7 @@ def render_bisection(
     elif {each.commit for each in answer.tested if each.reason} & dict(answer.suspects).keys():
         lines += ["", "next:   read the suspects' changes, since not all of them can be run"]
     elif first != answer.good:
-        lines += ["", "next:   add a longer --time to narrow it down"]
+        lines += ["", "next:   add a longer --time-limit to narrow it down"]
     return "\n".join(lines)
 
 

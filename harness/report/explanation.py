@@ -32,7 +32,7 @@ WEAKER_CHECKERS = {*LEVELS, *OF_REGISTERS, *WORKLOADS} - {DEFAULT}
 """The checkers whose proof is not a linearization."""
 UNKNOWN_DEFINITION = "Unknown is neither a pass nor a violation."
 OWN_MODEL = "`splitbrain verify` can't re-check this verdict: it supports only the built-in models."
-LIMIT_ADVICE = "A higher limit (--timeout, --max-memory) may help."
+LIMIT_ADVICE = "A higher limit (--time-limit, --max-memory) may help."
 
 
 def paragraph(verdict: Mapping[str, Any], *, with_proof: bool = True) -> str:

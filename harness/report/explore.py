@@ -154,7 +154,7 @@ def extent_in_words(extent: Mapping[str, Any]) -> str:
 
 def _states(extent: Mapping[str, Any]) -> str:
     if extent["states"] <= 1:
-        return "The nodes write at most one kind of `note`, so the search can't tell how much it reached."
+        return "To see how many states a search reaches, let your nodes report their steps with `note`."
     states = f"The runs reached {plural(extent['states'], 'state')}"
     if not extent["late_states"]:
         return f"{states}, and no new one after run {extent['last_new_state']:,}."

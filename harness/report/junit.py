@@ -77,7 +77,7 @@ def render_junit(verdicts: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _of_verdict(verdict: Mapping[str, Any]) -> Case:
-    path = Path(str(verdict.get("file") or verdict.get("run")))
+    path = Path(str(verdict.get("file") or verdict.get("run") or f"explore/{verdict.get('system')}"))
     outcome = "" if verdict["valid"] is True else "failure" if verdict["valid"] is False else "error"
     if not outcome and not all(bound["held"] for bound in verdict.get("requirements", ())):
         outcome = "failure"

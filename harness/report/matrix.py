@@ -35,7 +35,9 @@ def render_matrix(matrix: Mapping[str, Any], *, verbose: bool = False) -> str:
     commands = [f"repeat: {each['replay']}" for each in alarms if each["replay"]]
     for bug in [bug for bug, cell in cells if cell["result"] == "survived"][:1]:
         seeded = (word for name in bug["bugs"] for word in ("--bug", name))
-        commands.append(command_line("next", "explore", bug["system"], *seeded, "--time", RETRY_SECONDS))
+        commands.append(
+            command_line("next", "explore", bug["system"], *seeded, "--time-limit", RETRY_SECONDS)
+        )
     return joined(
         [
             [

@@ -40,7 +40,8 @@ class Files(NamedTuple):
 
         That is the case with several answers in one file, an overwritten history, or an unwritable path.
         """
-        given = {f"--{name}": target for name, target in self._asdict().items() if target is not None}
+        flags = ("--certificate", "--html", "--dot", "--junit")
+        given = {flag: target for flag, target in zip(flags, self, strict=True) if target is not None}
         if self.certificate is not None and is_run(histories[0]):
             raise UsageError(
                 f"{histories[0]} is a run: its certificates are in {histories[0] / 'certificates'}."

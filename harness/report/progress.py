@@ -80,7 +80,9 @@ class LiveLine:
         speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
         counts = f"ok {ok:,}  fail {fail:,}  info {info:,}"
         on = f"on: {', '.join(faults)}" if faults else phase or "no faults"
-        times = f"{elapsed:5.1f}/{duration:.1f} s" if duration else f"{elapsed:5.1f} s"
+        times = f"{elapsed:5.1f}/{duration:.1f} s"
+        if not duration or elapsed > duration:  # a run waits for its system as long as that takes
+            times = f"{elapsed:5.1f} s".ljust(len(times) if duration else 0)
         if skipped:
             times = f"{elapsed:5.1f} s, for the nodes {elapsed + skipped:,.0f} s"
         self.say(f"{times}  {speed}  {counts}  {on}", elapsed)

@@ -32,8 +32,8 @@ MAX_SUMMARY_CHARS = 300
 def progress_line(*, seconds: float, runs: int, running: int, findings: int, seen: int) -> str:
     """Return the state of a search as one line."""
     return (
-        f"{seconds:5.0f} s  {plural(runs, 'run')}, {running} in progress  {plural(seen, 'behaviour')} seen  "
-        f"{plural(findings, 'finding')}"
+        f"{seconds:5.0f} s  {plural(runs, 'run')}, {running} in progress  "
+        f"{plural(seen, 'kind')} of event seen  {plural(findings, 'finding')}"
     )
 
 
@@ -50,7 +50,7 @@ def render_search(
     if not verdict["violations"]:
         sentences = _covered(verdict)
         if cut_off := verdict.get("cut_off"):
-            sentences.append(f"Not counted: {plural(cut_off, 'run')} that the end of --time cut off.")
+            sentences.append(f"Not counted: {plural(cut_off, 'run')} that the end of --time-limit cut off.")
         if verdict.get("valid_run"):
             reports = [*reports, command_line("valid", "report", verdict["valid_run"])]
         limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
@@ -161,7 +161,7 @@ def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]]
     )
 
 
-def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time") -> str:
+def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> str:
     """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
     kind, runs, faults = shrunk["kind"], plural(shrunk["runs"], "run"), shrunk["faults"]
     if not shrunk["repeated"]:

@@ -260,7 +260,7 @@ def _commands(
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
     yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
     if any(check["valid"] == "unknown" for check in verdict["checks"]):
-        yield "Check it again with more time", f"splitbrain check {with_code} --timeout 600"
+        yield "Check it again with more time", f"splitbrain check {with_code} --time-limit 600"
     if verdict["valid"] is False:
         if repeats:
             yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"

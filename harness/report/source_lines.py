@@ -183,7 +183,7 @@ def _events(found: Sequence[Deciding], width: int) -> list[str]:
 def _places(located: Located, width: int) -> list[str]:
     basis = f"{located.failing:,} failing and {plural(located.passing, 'passing run')} near this one"
     if not located.places:
-        advice = "" if located.passing else " Shrink the run first, or allow more time with --timeout."
+        advice = "" if located.passing else " Shrink the run first, or allow more time with --time-limit."
         return wrap(f"No line stands out among {basis}.{advice}", width)
     lines = wrap(f"Where to look, from comparing {basis}:", width)
     for number, each in enumerate(located.places[:MAX_PLACES], start=1):

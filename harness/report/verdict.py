@@ -287,7 +287,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         yield from wrap(
             f"Required {each['requirement']}: {'met' if each['held'] else 'missed'} ({figure}).", width
         )
-    if gates and (verbose or verdict.get("valid") is True) and (excused := availability_limit(gates)):
+    if gates and verbose and (excused := availability_limit(gates)):
         yield from wrap(excused, width)
     score = verdict.get("sensitivity")
     asked = verbose or "file" in verdict
@@ -295,8 +295,14 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         from .measurements import sensitivity_lines  # noqa: PLC0415 - a plain check starts sooner without it
 
         yield from sensitivity_lines(score, width, details=asked)
-    for remark in verdict.get("remarks", ()):
-        yield from wrap(str(remark), width, "remark: ", GAP)
+    for remark, count in _remarks(verdict, verbose=verbose).items():
+        yield from wrap(remark + f" ({count:,} times)" * (count > 1), width, "remark: ", GAP)
+
+
+def _remarks(verdict: Mapping[str, Any], *, verbose: bool) -> Counter[str]:
+    """Count the remarks that are shown. A plain pass has only those that call for something."""
+    hidden = () if verbose or verdict.get("valid") is not True else verdict.get("asides", ())
+    return Counter(str(each) for place, each in enumerate(verdict.get("remarks", ())) if place not in hidden)
 
 
 def _commands(verdict: Mapping[str, Any]) -> Iterator[str]:
@@ -309,4 +315,4 @@ def _commands(verdict: Mapping[str, Any]) -> Iterator[str]:
     if verdict.get("valid") is False and run and verdict.get("trace"):
         yield command_line("shrink", "shrink", run)
     elif verdict.get("valid") is False and "file" in verdict:
-        yield "next:   add --witness FILE.html to see this in a browser"
+        yield "next:   add --html FILE.html to see this in a browser"

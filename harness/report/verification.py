@@ -22,7 +22,7 @@ def render_verification(found: Verification, history: Path) -> str:
     lines = coloured(wrap(reason, width, f"{word}  ", GAP), word)
     if assumed:
         lines += wrap(f"Assumed: {assumptions}", width, GAP)
-    commands = ["next:   add a longer --timeout, or more --max-memory"] if found.limited else []
+    commands = ["next:   add a longer --time-limit, or more --max-memory"] if found.limited else []
     if found.holds is False:
         lines += wrap("The certificate is refused, which says nothing about the history.", width, GAP)
         commands = [command_line("next", "check", history)]
@@ -35,5 +35,5 @@ def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], ru
         [render_verification(replace(each, reason=f"{name}: {each.reason}"), run)]
         for name, each in found.items()
     ]
-    rest = f"Not verified, since there is no certificate: {', '.join(unproved)}."
+    rest = f"These checks write no certificate, so their results were not verified: {', '.join(unproved)}."
     return joined([*answers, wrap(rest, terminal_width()) if unproved else []])

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.systems.contract import Client
@@ -30,7 +31,7 @@ from ..backends.capabilities import (
     usual_backend,
 )
 from ..backends.external_nodes import prepare_nodes
-from ..errors import UsageError
+from ..errors import UsageError, meant
 from ..faults.base import Fault, check_usable
 from ..faults.claims import default_faults, implied_weather, needs_of
 from ..faults.crash_points import aim_at_crash_points
@@ -139,6 +140,7 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         patience=0.0,
         seed=seed,
         promises=find_promises(options.promises),
+        consistency=_level(options.consistency) if options.consistency else UNSET,
         hosts=options.hosts,
         plan=Plan(seed, 0.0),
     )
@@ -219,6 +221,15 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
         return ""
     model = registry.find("models", workload.model, beside=workload)
     return model.reference if model.file else workload.model
+
+
+def _level(name: str) -> str:
+    if name not in CONSISTENCY:
+        raise UsageError(
+            f"There is no consistency level {name!r}{meant(name, CONSISTENCY)}; choose from "
+            f"{', '.join(CONSISTENCY)}."
+        )
+    return name
 
 
 def find_promises(names: Sequence[str]) -> tuple[str, ...]:

@@ -58,7 +58,7 @@ def plan_campaign(
     space = open_space(system, bugs, limits)
     for resolved in space.resolved.values():
         prepare_nodes(resolved.classes.values())
-    # Node classes take a second or two for all their pilot runs, which a short --time must not refuse.
+    # Node classes take a second or two for all their pilot runs, which a short --time-limit must not refuse.
     most = (seconds or 0) if space.has_python_programs else max(seconds or 0, PILOT_SECONDS)
     began, is_late = monotonic(), after(most + LAST_RUN_SECONDS)
 
@@ -67,7 +67,7 @@ def plan_campaign(
         return seconds is not None and is_late()
 
     # Going on with fewer pilot runs would give each seed another case on a slower machine.
-    with time_limit(is_overdue, f"The pilot runs took more than {most:g} s: raise --time."):
+    with time_limit(is_overdue, f"The pilot runs took more than {most:g} s: raise --time-limit."):
         return Task(system, bugs, limits, surveyed(system, bugs, limits).vocabulary, sample)
 
 
@@ -75,7 +75,7 @@ def within(seconds: float | None, what: str) -> AbstractContextManager[None]:
     """Return a context that raises `StuckError` if `what` takes longer than `seconds`, if they are given."""
     if seconds is None:
         return nullcontext()
-    return time_limit(after(seconds), f"{what} took more than {seconds:g} s: raise --time.")
+    return time_limit(after(seconds), f"{what} took more than {seconds:g} s: raise --time-limit.")
 
 
 def explore(
@@ -127,7 +127,7 @@ def explore(
         return monotonic() >= until_time + LAST_RUN_SECONDS if search.runs else never_began()
 
     try:
-        with closing(runs), time_limit(is_overdue, "No run finished in time: raise --time."):
+        with closing(runs), time_limit(is_overdue, "No run finished in time: raise --time-limit."):
             for run in runs:
                 if run.verdict == FAILED:
                     search.stuck = run.reason

@@ -101,7 +101,7 @@ def _replay_of(file: str | None) -> dict[str, str | None]:
 def _shortfalls(search: SearchResult, *, may_be_short: bool) -> Iterator[Doubt]:
     few = too_few(search.runs)
     if few and not may_be_short:
-        yield Doubt(f"No violation in {few} (--seeds, --time).")
+        yield Doubt(f"No violation in {few} (--runs, --time-limit).")
     if search.missed and not (few or search.restricted or search.task.bugs):
         yield Doubt(" ".join(f"No run saw {article(name)}." for name in search.missed))
 

@@ -7,7 +7,7 @@ After it has shrunk the plan of a real run, `shrink` looks for the cause by thes
     Which file?           A *spared* file loses nothing in a power cut. First every file is spared, and the
                           plan has to pass four times. Then a few files at a time may lose data, as with
                           `--spare '*,!FORMAT'`, until the plan fails again. For this, `shrink` may run half
-                          as long again as `--time` says.
+                          as long again as `--time-limit` says.
     Does a common file system do that?
                           The plan is run with `--disk ext4`.
     Does the data folder alone show it?

@@ -104,8 +104,10 @@ class Size(Struct, frozen=True, rename={"overrides": "deviations"}):
     nodes: int
 
     def __str__(self) -> str:
-        delays = "1 delay or loss" if self.overrides == 1 else f"{self.overrides} delays or losses"
-        return f"{_many(self.operations, 'operation')}, {_many(self.faults, 'fault')}, {delays}"
+        operations, faults = _many(self.operations, "operation"), _many(self.faults, "fault")
+        if not self.overrides:
+            return f"{operations} and {faults}"
+        return f"{operations}, {faults} and {_many(self.overrides, 'late or lost event')}"
 
 
 @dataclass(frozen=True)

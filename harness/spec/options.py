@@ -154,11 +154,15 @@ class RunKeywords(TypedDict, total=False):
         Sequence[str] | None,
         Option("NAME", "Seed a bug into the system, from `splitbrain bugs`.", repeated="--bug"),
     ]
+    consistency: Annotated[
+        str | None,
+        Option("LEVEL", "Check this consistency level in place of the one that the system claims."),
+    ]
     promises: Annotated[
         Sequence[str] | None,
         Option(
             "NAME",
-            "Check another property too, from `splitbrain promises`, or ./file.py:Class.",
+            "Check another property too, from `splitbrain properties`, or ./file.py:Class.",
             repeated="--promise",
         ),
     ]
@@ -343,6 +347,7 @@ class RunOptions:
     hosts: "tuple[NamedHost, ...]" = ()
     fault_interval: float | None = None
     workload_options: tuple[str, ...] = ()
+    consistency: str | None = None
 
 
 def flag_of(name: str) -> str:

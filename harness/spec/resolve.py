@@ -109,7 +109,14 @@ def resolve(spec: RunSpec) -> Resolved:
     workload = registry.find("workloads", spec.workload, beside=system if is_own_workload else None).value
     faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
     system = system.for_run(workload, spec.settings)
-    resolved = resolve_parts(system, spec.bugs, workload, faults, spec.promises, settings=spec.settings)
+    asked = (spec.consistency, *spec.promises) if spec.consistency else spec.promises
+    resolved = resolve_parts(system, spec.bugs, workload, faults, asked, settings=spec.settings)
+    if spec.consistency:
+        resolved = replace(resolved, of_history=tuple(each for each in resolved.of_history if each in asked))
+        if not resolved.of_history:
+            raise UsageError(
+                f"The workload {workload.name} has no consistency levels; leave out --consistency."
+            )
     return at_time_scale(resolved, spec)
 
 

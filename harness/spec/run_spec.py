@@ -95,6 +95,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     seed: Count = 0
     promises: tuple[str, ...] = ()
     """Properties to check in addition to the system's own."""
+    consistency: str | UnsetType = UNSET
+    """The consistency level to check in place of the system's own. Left out of files if unset."""
     hosts: tuple[NamedHost, ...] = ()
     """The hosts of its nodes, if they are not local."""
     operations: tuple[Operation, ...] | None = None

@@ -1,7 +1,7 @@
 """Runs trials at each level of a database, counts their anomalies, and gives the verdict.
 
 The known shapes are always tried, however short the time, and each gets three attempts to run as planned.
-With fewer `--trials` than there are shapes, a pass is UNKNOWN. Real time is not judged, so a stale read alone
+With fewer `--runs` than there are shapes, a pass is UNKNOWN. Real time is not judged, so a stale read alone
 is no anomaly.
 
 A reader on a replica gets the strongest level that the replica offers. A hot standby of PostgreSQL offers
@@ -233,14 +233,14 @@ def expectations(engine: Engine, asked: Sequence[str]) -> dict[str, str]:
         name, _, definition = map(_plain, each.rpartition("="))
         if definition not in DEFINITIONS:
             raise UsageError(
-                f"--expect: there is no definition {definition!r}{meant(definition, DEFINITIONS)};"
+                f"--consistency: there is no definition {definition!r}{meant(definition, DEFINITIONS)};"
                 f" choose from {', '.join(DEFINITIONS)}."
             )
         wanted = (definition, "repeatable-read") if definition == "snapshot-isolation" else (definition,)
         own = (level for one in wanted for level, claim in engine.levels.items() if claim == one)
         level = level_named(engine, name) if name else next(own, [*engine.levels][-1])
         if expected.setdefault(level, definition) != definition:
-            raise UsageError(f"--expect names two definitions for {level}; give one.")
+            raise UsageError(f"--consistency names two definitions for {level}; give one.")
     return expected
 
 
@@ -276,7 +276,7 @@ class Surveyor:
         expected = expected or {by_default: engine.levels[by_default]}
         for level in {*levels, *expected} - database.levels.keys():
             why = next(each for each in database.remarks if each.startswith(level))
-            raise UsageError(f"{why} Name another level with --expect.")
+            raise UsageError(f"{why} Name another level with --consistency.")
         columns, deadline = [], time.monotonic() + self.seconds
         weights = [1 + (level in expected) for level in chosen]
         for place, level in enumerate(chosen):

@@ -63,7 +63,7 @@ LOAD_SECONDS = 3.0
 MAX_JOB_RATE = 8.0
 """Jobs a second under the plain load. Each has to end, and a worker may poll for one at a time."""
 BATCH_SECONDS = 45.0
-"""How long one run's trials may take. A run that --time cuts short is lost, and a cluster takes seconds."""
+"""How long one run's trials may take. A run that is cut short is lost, and a cluster takes seconds."""
 
 
 class MessageSteps(Steps):

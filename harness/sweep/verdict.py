@@ -153,7 +153,7 @@ def _shown_result(experiment: Experiment) -> Result:
 def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> Iterator[str]:
     experiments = sweep.grid.experiments
     if sweep.is_learning:
-        yield "The sweep ended before it had learned the steps; allow more --time."
+        yield "The sweep ended before it had learned the steps; allow more --time-limit."
     elif not experiments and not sweep.steps.doubts:
         yield "There is no step at which these faults can strike."
     if not experiments and sweep.failed_baseline:

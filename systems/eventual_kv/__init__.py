@@ -2,7 +2,7 @@
 
 Any replica accepts writes. The store is not linearizable, so this run is INVALID:
 
-    splitbrain run eventual-kv --promise linearizable
+    splitbrain run eventual-kv --property linearizable
 
 Each replica has a *version vector*, which says how many writes it has seen from each of the others. Replicas
 compare their vectors, and send each other what is missing. A client remembers the vector of the last replica

@@ -4,7 +4,7 @@
 method that cites its section of the paper.
 
     splitbrain run raft --workload list-append --setting reads=lease
-    splitbrain replay tests/replays/raft-figure-8.json --narrative
+    splitbrain replay tests/replays/raft-figure-8.json --story
 
 1. A server that hears no leader asks for pre-votes, then for votes. Each server votes once a term, durably,
    and only for a log at least as new as its own.

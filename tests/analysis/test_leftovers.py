@@ -248,7 +248,7 @@ PEERS = rows(("put", 1, {"peer": "n1"}), ("put", 2, {"peer": "n2"}), ("get", 1, 
 )
 def test_a_witness_quotes_its_lines(text, quoted, tmp_path, capsys):
     (tmp_path / "log.gz").write_bytes(gzip.compress(text.encode()))
-    assert main(["check", str(tmp_path / "log.gz"), "--witness", str(tmp_path / "why.html")]) == 1
+    assert main(["check", str(tmp_path / "log.gz"), "--html", str(tmp_path / "why.html")]) == 1
     assert quoted in capsys.readouterr().out
     assert "As the file has them" in (tmp_path / "why.html").read_text()
 

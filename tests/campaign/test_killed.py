@@ -48,7 +48,7 @@ rate = 40
 runs = 1
 """
 CAMPAIGN = ("campaign", "night.toml", "--allow", "rare.py", "--jobs", "1")
-EXPLORE = ("explore", "./rare.py:Rare", "--on=local", "--faults=kill", "--seeds=1", "--shrink=0")
+EXPLORE = ("explore", "./rare.py:Rare", "--on=local", "--faults=kill", "--runs=1", "--shrink=0")
 SIGNALS = (signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 WITHOUT_CANARY = """
 import sys

@@ -43,7 +43,7 @@ def refusal(tmp_path, capsys):
 def test_an_empty_history_is_inconclusive_in_every_form(text, tmp_path, capsys):
     file, page = tmp_path / "history", tmp_path / "page.html"
     file.write_text(text)
-    files = ["--witness", str(page), "--dot", str(tmp_path / "dot"), "--certificate", str(tmp_path / "proof")]
+    files = ["--html", str(page), "--dot", str(tmp_path / "dot"), "--certificate", str(tmp_path / "proof")]
     assert main(["check", str(file), "--json", "--sensitivity", *files]) == 2
     assert "nothing was tested" in json.loads(capsys.readouterr().out)["reason"]
     assert page.exists()

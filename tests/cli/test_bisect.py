@@ -92,7 +92,7 @@ def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
     ],
 )
 def test_what_can_be_wrong_is_a_sentence(splitbrain, shop, arguments, said):
-    ended = bisect(splitbrain, shop, *arguments, "--time", "60", json_output=False)
+    ended = bisect(splitbrain, shop, *arguments, "--time-limit", "60", json_output=False)
     assert ended.code == 64
     assert said in ended.err
     assert "Traceback" not in ended.err

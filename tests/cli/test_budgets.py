@@ -1,4 +1,4 @@
-"""`--timeout` and `--max-memory`: an unknown at once, with a sentence and never a traceback."""
+"""`--time-limit` and `--max-memory`: an unknown at once, with a sentence and never a traceback."""
 
 import json
 
@@ -24,8 +24,8 @@ def _write(path, operations, f="write"):
     ("option", "value", "says"),
     [
         ("--max-memory", "1", "the memory limit of 1 MB was reached"),
-        ("--timeout", "0", "the time limit of 0 s was reached"),
-        ("--timeout", "0.000001", "the time limit of 1e-06 s was reached"),
+        ("--time-limit", "0", "the time limit of 0 s was reached"),
+        ("--time-limit", "0.000001", "the time limit of 1e-06 s was reached"),
     ],
 )
 @pytest.mark.parametrize("method", ["auto", "fast", "priced", "configurations"])
@@ -43,11 +43,11 @@ def test_a_check_without_means_is_unknown_at_once(operations, option, value, say
 @pytest.mark.parametrize(
     ("option", "value"),
     [
-        ("--timeout", "-1"),
-        ("--timeout", "nan"),
-        ("--timeout", "inf"),
-        ("--timeout", "1e300"),
-        ("--timeout", "soon"),
+        ("--time-limit", "-1"),
+        ("--time-limit", "nan"),
+        ("--time-limit", "inf"),
+        ("--time-limit", "1e300"),
+        ("--time-limit", "soon"),
         ("--max-memory", "0"),
         ("--max-memory", "-5"),
         ("--max-memory", "nan"),
@@ -65,12 +65,12 @@ def test_means_that_are_no_number_are_refused_with_a_sentence(verb, option, valu
 
 def test_guessing_the_data_type_is_a_part_of_checking(tmp_path, capsys):
     path = _write(tmp_path / "history.jsonl", 5000, "add")
-    assert main(["check", path, "--timeout", "0", "--json"]) == 2
+    assert main(["check", path, "--time-limit", "0", "--json"]) == 2
     verdict = json.loads(capsys.readouterr().out)
     assert verdict["valid"] == "unknown"
     assert "while guessing the model (--model skips that)" in verdict["reason"]
     assert verdict["model"] is None
-    assert main(["check", path, "--timeout", "0"]) == 2
+    assert main(["check", path, "--time-limit", "0"]) == 2
     assert "None" not in capsys.readouterr().out
 
 

@@ -12,7 +12,7 @@ LOST_WRITE = REPLAYS / "kv-ack-before-sync.json"
 @pytest.mark.slow
 def test_the_event_that_decided_a_failure_is_named_and_drawn(splitbrain, tmp_path):
     page = tmp_path / "cause.html"
-    ended = splitbrain("explain", LOST_WRITE, "--cause", "--witness", page, json_output=False)
+    ended = splitbrain("explain", LOST_WRITE, "--cause", "--html", page, json_output=False)
     assert ended.code == 1
     assert "1. 0.001 s  n1 loses power" in ended.out
     assert f"splitbrain explain {LOST_WRITE} --lines" in ended.out
@@ -23,7 +23,7 @@ def test_the_event_that_decided_a_failure_is_named_and_drawn(splitbrain, tmp_pat
 
 @pytest.mark.slow
 def test_curves_and_events_come_as_json(splitbrain):
-    ended = splitbrain("explain", LOST_WRITE, "--cause", "--timeout", "1e3")
+    ended = splitbrain("explain", LOST_WRITE, "--cause", "--time-limit", "1e3")
     assert ended.code == 1
     assert ended.verdict["decided"][0]["after"] == 1
     assert {"same", "good", "silence"} == set(ended.verdict["curves"])

@@ -14,7 +14,7 @@ import yaml
 from splitbrain.main import main
 
 URL = "git+https://example.org/me/splitbrain"
-INSTALL = ("--install", URL, "--time", "7")
+INSTALL = ("--install", URL, "--time-limit", "7")
 SERVER = """
 import click
 from splitbrain.servers import Servers
@@ -132,7 +132,7 @@ def test_only_a_night_searches_a_server_and_with_the_options_that_fit(written, s
     ).out
     (search,) = (each for each in commands_of(service, text) if " explore " in each)
     (call,) = calls_of(["CI_PIPELINE_SOURCE=schedule", search])
-    assert call[3:6] + call[-2:] == ["--time", "7200", "--keep-going", "--nodes=5", "--faults=kill"]
+    assert call[3:6] + call[-2:] == ["--time-limit", "7200", "--keep-going", "--nodes=5", "--faults=kill"]
     if service == "gitlab":
         assert calls_of(["CI_PIPELINE_SOURCE=push", search]) == []
     else:
@@ -168,8 +168,10 @@ def test_a_program_gets_its_interpreter_or_is_built(written):
 
 
 def test_a_run_that_would_be_refused_is_told_now(written):
-    assert "run of raft will be refused: 1 s is too short" in written("github", "raft", "--time", "1").err
-    assert written("github", "raft", "--time", "60").err == ""
+    assert (
+        "run of raft will be refused: 1 s is too short" in written("github", "raft", "--time-limit", "1").err
+    )
+    assert written("github", "raft", "--time-limit", "60").err == ""
 
 
 def test_options_that_run_does_not_have_are_refused():
@@ -286,7 +288,7 @@ def test_a_maelstrom_program_in_python_is_searched_with_its_own_workload(written
     job = written("github", "./node.py", "--", "--workload", "g-set", "--nodes", "3", "--", "set").out
     (search,) = calls_of([each for each in commands_of("github", job) if " explore " in each])
     assert search[-3:] == ["--workload=g-set", "--nodes=3", '--setting=args=["set"]']
-    ended = splitbrain(*search[1:], "--seeds=2", "--jobs=1")
+    ended = splitbrain(*search[1:], "--runs=2", "--jobs=1")
     assert ended.code in (0, 2), ended.err
 
 

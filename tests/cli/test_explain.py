@@ -37,7 +37,7 @@ def test_explain_says_in_a_paragraph_what_contradicts_itself(history, capsys):
 
 @pytest.mark.parametrize(
     ("calls", "arguments", "code"),
-    [(STALE, [], 1), (VALID, [], 0), (VALID, ["--timeout", "0"], 2), ((), [], 2)],
+    [(STALE, [], 1), (VALID, [], 0), (VALID, ["--time-limit", "0"], 2), ((), [], 2)],
 )
 def test_exit_codes_are_those_of_check(calls, arguments, code, history, capsys):
     path = str(history(*calls))
@@ -59,7 +59,7 @@ def test_check_and_explain_write_page_graph_and_certificate(history, tmp_path):
         files = {name: tmp_path / f"{verb}.{name}" for name in ("html", "dot", "proof")}
         code = main(
             [
-                *(verb, str(path), "--witness", str(files["html"]), "--dot", str(files["dot"])),
+                *(verb, str(path), "--html", str(files["html"]), "--dot", str(files["dot"])),
                 *("--certificate", str(files["proof"])),
             ]
         )
@@ -71,13 +71,13 @@ def test_check_and_explain_write_page_graph_and_certificate(history, tmp_path):
 
 def test_a_valid_history_has_a_page_and_no_graph(history, tmp_path, capsys):
     page, graph = tmp_path / "out.html", tmp_path / "out.dot"
-    assert main(["check", str(history(*VALID)), "--witness", str(page), "--dot", str(graph)]) == 0
+    assert main(["check", str(history(*VALID)), "--html", str(page), "--dot", str(graph)]) == 0
     assert "VALID" in page.read_text()
     assert not graph.exists()
     assert "no conflicting operations" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("option", ["--witness", "--dot", "--certificate"])
+@pytest.mark.parametrize("option", ["--html", "--dot", "--certificate"])
 def test_files_are_never_written_over_the_history_nor_over_each_other(option, history, tmp_path, capsys):
     path = history(*STALE)
     before = path.read_text()
@@ -85,16 +85,16 @@ def test_files_are_never_written_over_the_history_nor_over_each_other(option, hi
     assert path.read_text() == before
     assert main(["check", str(path), str(path), option, str(tmp_path / "x")]) == 64
     assert f"{option} takes one file at a time" in capsys.readouterr().err
-    other = "--dot" if option == "--witness" else "--witness"
+    other = "--dot" if option == "--html" else "--html"
     assert main(["check", str(path), option, str(tmp_path / "x"), other, str(tmp_path / "x")]) == 64
 
 
 def test_a_file_that_cannot_be_written_is_one_sentence(history, tmp_path, capsys):
-    assert main(["explain", str(history(*STALE)), "--witness", str(tmp_path / "no" / "x.html")]) == 64
+    assert main(["explain", str(history(*STALE)), "--html", str(tmp_path / "no" / "x.html")]) == 64
     assert "can't be written" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("option", ["--witness", "--dot", "--certificate"])
+@pytest.mark.parametrize("option", ["--html", "--dot", "--certificate"])
 @pytest.mark.parametrize("place", ["nowhere/out", "", "."])
 def test_a_file_that_has_no_place_to_be_is_refused_before_anything_is_decided(
     option, place, history, capsys, monkeypatch
@@ -150,7 +150,7 @@ def lossy(tmp_path):
 
 def test_explain_names_the_element_that_a_set_lost(lossy, tmp_path, capsys):
     page, proof = tmp_path / "set.html", tmp_path / "set.proof"
-    assert main(["explain", str(lossy), "--witness", str(page), "--certificate", str(proof)]) == 1
+    assert main(["explain", str(lossy), "--html", str(page), "--certificate", str(proof)]) == 1
     told = " ".join(capsys.readouterr().out.split())
     assert (
         "process 7's add of 7 (position 14) had returned before process 99 began to read (position 180), yet"

@@ -19,7 +19,7 @@ def explore(splitbrain, tmp_path):
 
 @pytest.mark.slow
 def test_a_sane_system_passes(explore):
-    ended = explore("kv", "--seeds", 100)
+    ended = explore("kv", "--runs", 100)
     assert ended.code == 0
     assert ended.verdict["valid"] is True
     assert ended.verdict["runs"] == 100
@@ -29,7 +29,7 @@ def test_a_sane_system_passes(explore):
 
 
 def test_a_bug_is_detected_and_its_replay_file_detects_it_again(explore, splitbrain):
-    ended = explore("kv", "--bug", "ack-before-sync", "--seeds", 300, "--jobs", 1)
+    ended = explore("kv", "--bug", "ack-before-sync", "--runs", 300, "--jobs", 1)
     assert ended.code == 1
     assert not ended.verdict["guided"]
     (violation,) = ended.verdict["violations"]
@@ -53,7 +53,7 @@ def test_every_crash_of_a_seed_s_case_names_the_points_that_do_harm(explore):
 @pytest.mark.slow
 def test_a_system_that_keeps_state_outside_its_nodes_is_not_searched(explore):
     system = Path(__file__).parents[1] / "simulation" / "unfaithful.py"
-    ended = explore(f"{system}:UnfaithfulSystem", "--bug", "module", "--seeds", 100)
+    ended = explore(f"{system}:UnfaithfulSystem", "--bug", "module", "--runs", 100)
     assert ended.code == 2
     assert ended.verdict["runs"] == 0
     assert "`VALUES` is changed at unfaithful.py line" in ended.verdict["reason"]
@@ -71,7 +71,7 @@ def test_the_flag_of_the_guided_search_gets_plain_seeds_and_says_so(explore):
 
 @pytest.mark.slow
 def test_people_are_told_what_was_reached(explore):
-    ended = explore("kv", "--seeds", 20, "--coverage", json_output=False)
+    ended = explore("kv", "--runs", 20, "--coverage", json_output=False)
     assert ended.code == 2, "so few runs prove nothing"
     assert "No violation in 20 runs" in ended.out
     assert "node.wrote_operation" in ended.out
@@ -80,7 +80,7 @@ def test_people_are_told_what_was_reached(explore):
 
 @pytest.mark.slow
 def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explore):
-    verdict = explore("kv", "--seeds", 40, "--jobs", 1).verdict
+    verdict = explore("kv", "--runs", 40, "--jobs", 1).verdict
     assert verdict["milestones"]["torn record"]
     assert not verdict["coverage"]["milestones"]["torn record"]
     assert verdict["coverage"]["unreached"] == []
@@ -95,7 +95,7 @@ def test_a_milestone_that_only_uncounted_runs_saw_is_not_called_unreached(explor
         (["kv", "--faults", ""], "the list is empty"),
         (["kv", "--case", "3"], "--case needs --every-crash"),
         ([TOY, "--sweep", "--fail-fast", "--keep-going"], "contradict each other"),
-        (["kv", "--seeds", "0"], "seeds"),
+        (["kv", "--runs", "0"], "seeds"),
         (["kv", "--every-crash", "--case", "missing.json"], "missing.json"),
         (["kv", "--every-crash", "--case", KV_CASE, "--nodes", "1"], "has its own nodes"),
     ],

@@ -11,7 +11,7 @@ from splitbrain.main import main
 def shared_store(tmp_path_factory):
     """A store in which an exploration found something, and a run that can't be read."""
     store = tmp_path_factory.mktemp("findings") / "store"
-    explored = ["explore", "kv", "--bug", "ack-before-sync", "--seeds", "1", "--jobs", "1"]
+    explored = ["explore", "kv", "--bug", "ack-before-sync", "--runs", "1", "--jobs", "1"]
     assert main([*explored, "--store", str(store)]) == 1
     (store / "kv" / "half" / "nodes").mkdir(parents=True)
     return store
@@ -45,7 +45,7 @@ def test_what_people_say_is_shown_and_a_smaller_replay_takes_the_place_of_the_fi
         "known", "lin", "--until", "2999-01-31", "--why", "ticket 12"
     )
     before = splitbrain("findings", "show", "lin", "--store", found).verdict["replay"]
-    say("shrink", "lin", "--time", 3)
+    say("shrink", "lin", "--time-limit", 3)
     shown = say("show", "lin")
     assert "ticket 12" in shown
     assert str(found / "findings") in shown

@@ -7,7 +7,7 @@ import click
 import pytest
 
 from splitbrain.cli import command
-from splitbrain.cli.help import TOPICS, VERBS
+from splitbrain.cli.help import HELP_ALL, MAIN_OPTIONS, TOPICS, VERBS
 from splitbrain.main import main
 
 
@@ -29,13 +29,16 @@ def test_each_subcommand_shows_examples_that_it_accepts(verb, capsys):
 
 @pytest.mark.parametrize("verb", TOPICS)
 def test_options_by_topic_are_each_shown_once(verb, capsys):
-    main([verb, "--help"])
+    main([verb, "--help-all" if verb in MAIN_OPTIONS else "--help"])
     shown = [
         line.split()[0]
         for line in capsys.readouterr().out.split("\n")
         if re.match(r"  --[a-z-]+( [A-Z[]|  |$)", line)
     ]
-    options = command.get_command(click.Context(command), verb).params
+    options = [
+        *command.get_command(click.Context(command), verb).params,
+        *[HELP_ALL] * (verb in MAIN_OPTIONS),
+    ]
     assert sorted(shown) == sorted(each.opts[0] for each in options if not getattr(each, "hidden", True))
 
 

@@ -80,7 +80,7 @@ def test_a_copy_of_a_reference_system_runs_its_own_code(splitbrain, tmp_path):
 @pytest.mark.parametrize("system", registry.names("systems"))
 def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
     _, explore = copied(splitbrain, tmp_path, system)
-    options = ["--seeds", 3, "--seed", 0, "--jobs", 1]
+    options = ["--runs", 3, "--seed", 0, "--jobs", 1]
     copy, original = (splitbrain(*each, *options, cwd=tmp_path) for each in (explore, ["explore", system]))
     assert (copy.code, copy.verdict["reason"]) == (
         original.code,

@@ -8,7 +8,7 @@ import pytest
 @pytest.mark.slow
 def test_a_matrix_says_what_became_of_each_bug_in_every_form(splitbrain, tmp_path):
     page, results = tmp_path / "matrix.html", tmp_path / "results.jsonl"
-    arguments = ["bugs", "kv", "--matrix", "--bug", "K1", "--on", "sim", "--seeds", 200, "--results", results]
+    arguments = ["bugs", "kv", "--matrix", "--bug", "K1", "--on", "sim", "--runs", 200, "--results", results]
     arguments += ["--store", tmp_path / "store"]
     ended = splitbrain(*arguments)
     assert ended.code == 0
@@ -27,7 +27,7 @@ def test_a_matrix_says_what_became_of_each_bug_in_every_form(splitbrain, tmp_pat
 @pytest.mark.slow
 def test_a_bug_that_survives_is_no_success(splitbrain, tmp_path):
     arguments = ["bugs", "kv", "--matrix", "--bug", "torn-tail-as-data", "--on", "sim", "--faults", "pause"]
-    ended = splitbrain(*arguments, "--seeds", 20, "--store", tmp_path)
+    ended = splitbrain(*arguments, "--runs", 20, "--store", tmp_path)
     assert ended.code == 2
     assert ended.verdict["bugs"][0]["worst"] == "survived"
 
@@ -49,7 +49,7 @@ def test_options_of_a_matrix_are_refused_without_one(splitbrain):
 @pytest.mark.slow
 def test_a_mistake_is_refused_before_the_first_search(splitbrain, tmp_path, option, value, told):
     results = tmp_path / "results.jsonl"
-    arguments = ["--on", "sim", "--seeds", 1, "--results", results, "--store", tmp_path]
+    arguments = ["--on", "sim", "--runs", 1, "--results", results, "--store", tmp_path]
     ended = splitbrain("bugs", "kv", "--matrix", *arguments, option, value)
     assert ended.code == 64
     assert told in ended.err
@@ -59,7 +59,7 @@ def test_a_mistake_is_refused_before_the_first_search(splitbrain, tmp_path, opti
 @pytest.mark.slow
 def test_a_results_file_resumes_after_a_torn_line_and_another_file_is_left_alone(splitbrain, tmp_path):
     results = tmp_path / "results.jsonl"
-    arguments = ["bugs", "kv", "--matrix", "--bug", "K1", "--on", "sim", "--seeds", 1, "--no-controls"]
+    arguments = ["bugs", "kv", "--matrix", "--bug", "K1", "--on", "sim", "--runs", 1, "--no-controls"]
     arguments += ["--jobs", 1, "--results", results, "--store", tmp_path]
     results.write_text('{"notes": "mine"}')
     assert splitbrain(*arguments).code == 64

@@ -30,7 +30,7 @@ class Mine(KvSystem):
     roles = {"server": Role(Store, fixed=True)}
     bugs = ()
 """
-QUICK = ("--seeds", 3, "--jobs", 1)
+QUICK = ("--runs", 3, "--jobs", 1)
 
 
 @pytest.fixture

@@ -79,7 +79,7 @@ def test_another_bug_can_be_seeded_into_a_replay(splitbrain, replay_file):
 
 def test_the_story_and_its_picture_come_with_a_replay(splitbrain, replay_file, tmp_path):
     picture = tmp_path / "story.svg"
-    ended = splitbrain("replay", replay_file, "--narrative", "--svg", picture, json_output=False)
+    ended = splitbrain("replay", replay_file, "--story", "--svg", picture, json_output=False)
     assert "power" in ended.out
     assert picture.read_text().startswith(("<svg", "<?xml"))
 
@@ -93,7 +93,7 @@ def test_shrink_writes_a_smaller_replay_with_its_story_beside_it(splitbrain, rep
     assert all(Path(path).stat().st_size for path in ended.verdict["files"])
     assert ended.verdict["before"] == {"operations": 3, "faults": 2, "deviations": 0, "nodes": 1}
     assert ended.verdict["after"] == {"operations": 2, "faults": 1, "deviations": 0, "nodes": 1}
-    assert "3 operations, 2 faults, 0 delays or losses -> 2, 1, 0" in ended.err
+    assert "From 3 operations and 2 faults to 2 operations and 1 fault" in ended.err
     again = splitbrain("replay", small)
     assert (again.code, again.verdict["trace"]["recorded"]) == (1, True)
 

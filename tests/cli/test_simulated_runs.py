@@ -45,9 +45,7 @@ def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
     for ended in (valid, splitbrain("check", valid.run), splitbrain("replay", valid.run)):
         assert ended.verdict["reason"].endswith(said)
     # A disk that forgets what it claimed to have synced: no protocol is to blame.
-    found = splitbrain(
-        "explore", "kv", "--faults", "lost-sync,power-cut", "--seeds", 100, "--store", tmp_path
-    )
+    found = splitbrain("explore", "kv", "--faults", "lost-sync,power-cut", "--runs", 100, "--store", tmp_path)
     assert found.code == 1
     again = splitbrain("replay", found.verdict["violations"][0]["file"])
     assert again.code == 1
@@ -61,7 +59,7 @@ def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
 def test_a_run_that_is_judged_without_time_is_not_judged_valid(shared_run, splitbrain):
     ended = shared_run("kv", "--on", "sim", "--time-limit", 8, "--seed", 1, "--rate", 20)
     assert ended.code == 0, ended.verdict.get("reason")
-    assert splitbrain("check", ended.verdict["run"], "--timeout", 0).code == 2
+    assert splitbrain("check", ended.verdict["run"], "--time-limit", 0).code == 2
 
 
 @pytest.mark.slow

@@ -84,5 +84,5 @@ def test_what_a_node_raises_or_prints_reaches_no_command_output_raw(splitbrain, 
     assert not steers(said("run", "./loud.py:Loud", "--on", "sim", "--time-limit", 0.2, "--faults", "none"))
     (run,) = {each.parent.resolve() for each in tmp_path.glob("store/loud/*/run.json")}
     splitbrain("shrink", run, "--output", "small.json", json_output=False, cwd=tmp_path)
-    assert not steers(said("replay", "small.json", "--narrative"))
-    assert not steers(said("explore", "./loud.py:Loud", "--seeds", 2, "--jobs", 2))
+    assert not steers(said("replay", "small.json", "--story"))
+    assert not steers(said("explore", "./loud.py:Loud", "--runs", 2, "--jobs", 2))

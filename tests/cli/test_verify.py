@@ -74,7 +74,7 @@ def test_a_certificate_of_two_operations_does_not_take_all_memory(model, tmp_pat
     assert ended.stderr == ""
     assert ended.stdout == (
         "UNKNOWN  The certificate can't be checked within the memory limit of 200 MB.\n\n"
-        "next:   add a longer --timeout, or more --max-memory\n"
+        "next:   add a longer --time-limit, or more --max-memory\n"
     )
 
 

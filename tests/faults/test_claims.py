@@ -55,7 +55,7 @@ def test_loss_and_delay_are_within_the_fault_model_of_what_tolerates_partitions(
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
-    ["run --time-limit=20 --rate=20", "explore --on=local --seeds=4 --jobs=2"],
+    ["run --time-limit=20 --rate=20", "explore --on=local --runs=4 --jobs=2"],
     ids=["run", "explore"],
 )
 def test_a_default_fault_that_this_machine_cannot_inject_is_left_out_aloud(tmp_path, words):

@@ -70,7 +70,7 @@ def test_no_rule_and_no_file_is_left_after_sigkill(servers, start, tmp_path, wai
 
 def test_a_search_finds_a_bug_on_hosts_and_leaves_nothing_there(servers, tmp_path):
     command = [sys.executable, "-m", "splitbrain", "explore", "kv", "--bug=ack-before-sync", "--json"]
-    command += ["--seeds=12", "--jobs=2", "--shrink=0"]
+    command += ["--runs=12", "--jobs=2", "--shrink=0"]
     command += ["--host", f"h1 config={servers.config} folder={tmp_path}/h1"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 1, done.stdout + done.stderr

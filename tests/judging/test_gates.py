@@ -93,6 +93,16 @@ def silent_between(start, end, kinds=Registers.functions):
     return lambda f, at: "info" if f in kinds and start <= at < end else "ok"
 
 
+def test_reads_that_overlap_only_after_the_last_write_are_no_concurrency():
+    steps = [("invoke", "write", 0), ("ok", "write", 0)]
+    steps += [(kind, "read", process) for kind in ("invoke", "ok") for process in (0, 1)]
+    lines = [
+        {"process": process, "type": kind, "f": f, "value": 1, "time": time}
+        for time, (kind, f, process) in enumerate(steps)
+    ]
+    assert "operations-overlapped" in failed(history=build_history(lines))
+
+
 def test_a_run_that_tested_something_passes_every_gate_and_says_how_much():
     found = gates()
     assert not [name for name, gate in found.items() if not gate.held]
@@ -407,7 +417,10 @@ def test_each_kind_that_is_excused_is_accounted_for(history, records, said):
     found = list(gates(history(), records).values())
     assert all(gate.held for gate in found)
     assert remarks_on_gaps(found) == [
-        f"Put down to chance: {said}. Raise --rate and --concurrency to test that."
+        (
+            f"Some operations were too rare to be tested everywhere: {said}. To test them, raise --rate and "
+            "--concurrency."
+        )
     ]
 
 

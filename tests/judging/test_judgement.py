@@ -41,7 +41,10 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
     passed = verdict(story)
     assert passed.valid is True
     assert passed.remarks == [
-        "Put down to chance: no write was tried during kill-5. Raise --rate and --concurrency to test that."
+        (
+            "Some operations were too rare to be tested everywhere: no write was tried during kill-5. "
+            "To test them, raise --rate and --concurrency."
+        )
     ]
 
 
@@ -82,8 +85,8 @@ def test_standbys_do_not_count_against_availability_but_are_named():
     assert passed.remarks == [
         "Not tested: n2 and n3 never served a request, as is normal only for a standby.",
         (
-            "Some operations failed while service was owed, and were excused: 160 went to a node that was "
-            "taken for a standby, since others served."
+            "Some operations failed when the system should have served, but that is no violation: 160 went "
+            "to a node that seems to be a standby, since others served."
         ),
     ]
 

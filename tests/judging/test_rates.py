@@ -149,8 +149,8 @@ def test_a_pass_says_which_failures_it_excused():
     hiccup = asked("n1", 20.05, 20.5, "fail", "read")
     assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), *late, hiccup)) == [
         (
-            "Some operations failed while service was owed, and were excused: 8 went to a node that was "
-            "slow to come back; 1 showed no lasting rise over the time before the faults."
+            "Some operations failed when the system should have served, but that is no violation: 8 went to "
+            "a node that was slow to come back; 1 came at no higher rate than before the faults."
         )
     ]
     assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), busy(ALL, 6, 41))) == []

@@ -57,7 +57,7 @@ def printed(text, verb):
 
 
 def finding_page(desk):
-    desk.type("serve", *STORE, "--export", "../pages")
+    desk.type("serve", *STORE, "--html", "../pages")
     return min(desk.folder.parent.glob("pages/finding-*.html")).read_text()
 
 
@@ -102,7 +102,7 @@ def test_each_refusal_advises_a_command_that_works(desk):
 def test_nights_say_new_still_failing_and_not_seen_and_a_commit_closes_the_finding(tmp_path):
     service = Service(tmp_path)
     repository = service.repository
-    options = ("--install", "vendor/splitbrain", "--time", 8, "--night", 15, "--", "--on", "local")
+    options = ("--install", "vendor/splitbrain", "--time-limit", 8, "--night", 15, "--", "--on", "local")
     repository.type("ci", "github", write_server(repository.folder, REGRESSION), *options)
     service.commit()
     first = service.run("schedule")

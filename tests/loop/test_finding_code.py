@@ -151,7 +151,7 @@ def test_a_property_in_a_file_of_its_own_moves_with_the_run(tmp_path):
         "from splitbrain.systems import Promise\n\nclass Own(Promise):\n"
         "    name, summary = 'own', 'nothing'\n\n    def check(self, run):\n        return []\n"
     )
-    desk.type("explore", system, "--promise", "./own.py:Own", "--seeds", 5, "--jobs", 1, codes=[1])
+    desk.type("explore", system, "--promise", "./own.py:Own", "--runs", 5, "--jobs", 1, codes=[1])
     shutil.copytree(desk.folder / "store/forgetful/latest", tmp_path / "desk/run")
     shutil.rmtree(desk.folder)
     for words in (["check", "run"], ["replay", "run/replay.json"]):
@@ -165,7 +165,7 @@ def test_an_executable_moves_with_the_run_although_a_zip_file_forgets_that_it_is
     (desk.folder / "node.py").write_text(f"#!/usr/bin/env python3\n{source}")
     (desk.folder / "node.py").chmod(0o755)
     options = ("--workload", "g-set", "--nodes", 1, "--faults", "kill", '--setting=args=["set"]')
-    desk.type("explore", "./node.py", *options, "--seeds", 20, "--jobs", 1, codes=[1])
+    desk.type("explore", "./node.py", *options, "--runs", 20, "--jobs", 1, codes=[1])
     packed = shutil.make_archive(tmp_path / "artifact", "zip", desk.folder / "store/node.py/latest")
     shutil.rmtree(desk.folder)
     desk = Desk(tmp_path / "desk", tmp_path / "empty home")

@@ -169,7 +169,9 @@ def test_the_pages_link_both_ways_and_their_commands_work_on_another_desk(nights
     for command in dict.fromkeys([*commands_in(page.read_text()), *commands_in(campaign.read_text())]):
         words = shlex.split(command)[1:]
         desk.type(
-            *words, *["--timeout", 0.5] * ("--cause" in words), codes=[int(words[0] in ("replay", "explain"))]
+            *words,
+            *["--time-limit", 0.5] * ("--cause" in words),
+            codes=[int(words[0] in ("replay", "explain"))],
         )
 
     (download,) = (each for each in links_of(page) if each.suffix == ".zip")
@@ -195,7 +197,7 @@ def test_the_job_of_a_system_has_fixed_seeds_on_a_push_and_remembers_at_night(pr
     service = Service(tmp_path)
     system = write_system(service.repository.folder, "file")
     service.repository.type(
-        "ci", provider, system, *INSTALL, "--time", 5, "--", "--faults", "none", "--rate", 50
+        "ci", provider, system, *INSTALL, "--time-limit", 5, "--", "--faults", "none", "--rate", 50
     )
     service.commit()
     jobs = [service.run(event) for event in ("push", "schedule", "schedule", "push")]

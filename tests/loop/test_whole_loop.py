@@ -27,10 +27,10 @@ RUN = ("--faults", "kill", "--time-limit", 5, "--rate", 40, "--seed", 1)
 REAL = ("run on processes", "explore on processes", "sweep")
 BUDGETS = {
     ("shrink",): ["--runs", "2"],
-    ("findings", "shrink"): ["--time", "1"],
-    ("replay", "--search"): ["--time", "10"],
-    ("explain", "--lines"): ["--timeout", "0.5"],
-    ("explain", "--cause"): ["--timeout", "0.5"],
+    ("findings", "shrink"): ["--time-limit", "1"],
+    ("replay", "--search"): ["--time-limit", "10"],
+    ("explain", "--lines"): ["--time-limit", "0.5"],
+    ("explain", "--cause"): ["--time-limit", "0.5"],
 }
 """What is added to a printed command with these words, so that it ends soon."""
 
@@ -52,11 +52,11 @@ def run_on_processes(desk, system, _request):
 
 
 def explore_simulated(desk, system, _request):
-    return desk.type("explore", system, "--seeds", 10, "--jobs", 1, codes=[1]), last_run(desk)
+    return desk.type("explore", system, "--runs", 10, "--jobs", 1, codes=[1]), last_run(desk)
 
 
 def explore_on_processes(desk, system, _request):
-    options = ("--on", "local", "--faults", "kill", "--seeds", 8, "--jobs", 1, "--shrink", 0)
+    options = ("--on", "local", "--faults", "kill", "--runs", 8, "--jobs", 1, "--shrink", 0)
     return desk.type("explore", system, *options, codes=[1]), last_run(desk)
 
 

@@ -91,7 +91,7 @@ def test_any_way_of_reading_standard_input_works(program, loop):
     ],
 )
 def test_a_program_that_cannot_be_simulated_gets_a_sentence(program, splitbrain, source, sentence):
-    ended = splitbrain("explore", program(source), "--workload", "echo", "--seeds", 1)
+    ended = splitbrain("explore", program(source), "--workload", "echo", "--runs", 1)
     assert ended.code == 64
     assert sentence in ended.reason
 

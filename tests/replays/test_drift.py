@@ -51,7 +51,7 @@ def test_the_run_that_reproduces_a_failure_can_be_recorded_in_place(one_more_dra
 def test_a_failure_is_gone_only_with_runs_that_reached_its_scenario(name):
     found = retest(read_replay(HERE / f"{name}.json"), bugs=(), seconds=PATIENT)
     assert (found.result, found.verdict.exit_code) == ("gone", 0)
-    assert f"{found.reached} of {found.runs} nearby runs" in found.verdict.reason
+    assert f"{found.reached} of these runs got into" in found.verdict.reason
     assert found.reached >= 100
 
 
@@ -77,7 +77,7 @@ def test_a_failure_that_is_gone_is_no_pass_while_another_property_raises():
 
 def test_a_search_that_is_cut_short_is_no_pass(capsys):
     file = HERE / "kv-ack-before-sync.json"
-    assert main(["replay", str(file), "--without-bug", "ack-before-sync", "--time", "0.001"]) == 2
+    assert main(["replay", str(file), "--without-bug", "ack-before-sync", "--time-limit", "0.001"]) == 2
     assert "scenario was not reached" in " ".join(capsys.readouterr().out.split())
     with pytest.raises(Inconclusive, match="scenario was not reached"):
         replay(file, bugs=(), seconds=0.001)

@@ -81,7 +81,7 @@ def test_unknown_says_what_stopped_it_and_that_it_is_no_pass():
     verdict, _, _ = _decided(_calls(("write", 7)), timeout=0)
     told = paragraph(verdict)
     assert "the time limit of 0 s was reached" in told
-    assert "--timeout" in told
+    assert "--time-limit" in told
     assert told.endswith("Unknown is neither a pass nor a violation.")
 
 

@@ -169,7 +169,7 @@ def test_figure_8_of_raft_fits_two_screens_and_no_labels_collide(visit, tmp_path
 
 def page_of(visit, folder, lines):
     (folder / "a.jsonl").write_text("".join(json.dumps(each) + "\n" for each in lines))
-    main(["check", str(folder / "a.jsonl"), "--witness", str(folder / "a.html")])
+    main(["check", str(folder / "a.jsonl"), "--html", str(folder / "a.html")])
     page = visit((folder / "a.html").as_uri())
     page.wait_for_selector("html[data-opened]", state="attached")
     return page
@@ -335,7 +335,7 @@ def test_a_failed_sanity_check_is_named_and_shown_beside_a_violation(visit, dete
 
 
 def test_the_coverage_page_counts_the_faults_of_explored_seeds(visit, tmp_path):
-    main(["explore", "kv", "--faults", "pause", "--seeds", "6", "--jobs", "1", "--store", str(tmp_path)])
+    main(["explore", "kv", "--faults", "pause", "--runs", "6", "--jobs", "1", "--store", str(tmp_path)])
     lines = [json.loads(line) for line in (tmp_path / "explored.jsonl").read_text().splitlines()]
     paused = sum(line.get("runs", 1) for line in lines if "pause" in line.get("faults", ()))
     assert 0 < paused <= sum(line.get("runs", 1) for line in lines) <= 6
@@ -442,7 +442,7 @@ def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
 
 @pytest.mark.parametrize("name", ["finding-*.html", "run-*.html"])
 def test_on_a_phone_the_page_fits_and_the_impossible_operation_is_in_view(visit, detected, tmp_path, name):
-    assert main(["serve", "--store", str(detected.parents[1]), "--export", str(tmp_path)]) == 0
+    assert main(["serve", "--store", str(detected.parents[1]), "--html", str(tmp_path)]) == 0
     page = visit(next(tmp_path.glob(name)).as_uri())
     page.set_viewport_size({"width": 390, "height": 800})
     page.reload()

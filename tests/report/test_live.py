@@ -47,6 +47,12 @@ def test_the_line_tells_time_rate_outcomes_and_faults():
     )
 
 
+def test_a_run_that_outlasts_its_plan_shows_only_its_time():
+    stream = io.StringIO()
+    run(stream, until=31.0)
+    assert stream.getvalue().splitlines()[-1].startswith(" 31.0 s  ")
+
+
 def test_without_a_rate_it_is_taken_from_the_counts():
     stream = io.StringIO()
     run(stream, until=5.0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 
@@ -10,6 +11,7 @@ import pytest
 from splitbrain.report.many import render_total
 from splitbrain.report.text import number, printable
 from splitbrain.report.verdict import render_verdict
+from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
 INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
@@ -215,10 +217,12 @@ def test_rendering_imports_neither_rich_nor_networkx():
 
 def test_a_verdict_says_under_how_many_faults_the_system_claimed_to_serve():
     gate = {"gate": "served-during-faults", "held": True, "observed": {"asked": 2, "claimed": 3, "of": 12}}
-    told = render_verdict({"valid": True, "reason": "", "gates": [gate]}, width=110)
+    verdict = {"valid": True, "reason": "", "gates": [gate]}
+    assert "Availability" not in render_verdict(verdict, width=110)
+    told = render_verdict(verdict, width=110, verbose=True)
     assert "Availability was not checked during 9 of the 12 faults" in told
     gate["observed"]["claimed"] = 12
-    assert "Availability" not in render_verdict({"valid": True, "reason": "", "gates": [gate]}, width=110)
+    assert "Availability" not in render_verdict(verdict, width=110, verbose=True)
 
 
 @pytest.mark.parametrize(("value", "text"), [(1000.0, "1,000"), (12345.6, "12,346"), (0.000012, "0.000012")])
@@ -228,3 +232,15 @@ def test_a_number_has_no_exponent(value, text):
 
 def test_line_breaks_and_tabs_become_spaces_and_other_controls_are_marked():
     assert printable("a\r\n\tb\x1bc") == "a b\ufffdc"
+
+
+@pytest.mark.parametrize(
+    ("valid", "verbose", "is_shown"), [(True, False, False), (True, True, True), ("unknown", False, True)]
+)
+def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose, is_shown):
+    stored = Verdict(
+        valid=valid, reason="So it is.", remarks=["Look here.", Aside("By the way."), "Look here."]
+    ).to_json()
+    told = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).to_json(), verbose=verbose)
+    assert told.count("Look here.") == told.count("Look here. (2 times)") == 1
+    assert ("By the way." in told) is is_shown

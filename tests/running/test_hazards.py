@@ -74,7 +74,7 @@ def published(database):
 @pytest.mark.every_push
 def test_a_publication_gets_none_of_our_rows(splitbrain, published):
     url, count_changes = published
-    assert "unlogged" in splitbrain("sql", url, "--trials", 1, "--level", "serializable").said
+    assert "unlogged" in splitbrain("sql", url, "--runs", 1, "--level", "serializable").said
     assert_refused(splitbrain("run", "postgresql", "--at", url, *FAULT), "publication")
     assert count_changes() == 0
 

@@ -121,7 +121,7 @@ def test_where_we_cannot_tell_only_the_server_that_made_our_tables_gets_writes(s
 def test_sql_stops_writing_when_its_server_becomes_a_replica(splitbrain, pair):
     primary, replica = pair
     replica.ask("STOP REPLICA; RESET REPLICA ALL")
-    process = splitbrain.start("sql", replica.url, "--time", 250)
+    process = splitbrain.start("sql", replica.url, "--time-limit", 250)
     assert any(line.startswith("Testing") for line in process.stderr)
     replica.follow(primary)
     ended = splitbrain.finish(process)
@@ -164,7 +164,7 @@ def test_a_statement_is_cancelled_on_the_server(pair):
 def test_a_level_at_which_the_server_refuses_writes_is_not_tried(splitbrain):
     with servers("mysql") as own:
         url = MariaDB(own, "data", "--log-bin=log", "--binlog-format=STATEMENT").url
-        options = ["--level=read-committed", "--expect=read-committed=serializable", "--trials=400"]
+        options = ["--level=read-committed", "--consistency=read-committed=serializable", "--runs=400"]
         ended = splitbrain("sql", url, *options)
         assert ended.code == 2, ended
         assert "READ COMMITTED was not tried for any anomaly" in ended.said

@@ -41,7 +41,10 @@ def test_the_owner_notices_nothing(splitbrain, require, system, user, program):
         commands = [(run, "--time-limit")]
         if system in ("postgresql", "mariadb", "mysql"):
             commands.append(
-                (["sql", owner.urls[0], "--replica", owner.urls[1], "--level", "read-committed"], "--time")
+                (
+                    ["sql", owner.urls[0], "--replica", owner.urls[1], "--level", "read-committed"],
+                    "--time-limit",
+                )
             )
         # MongoDB's members open connections to each other as they need them.
         states = [owners.ABANDONED, *([] if system == "mongodb" else [owners.ESTABLISHED])]

@@ -96,6 +96,6 @@ def test_weather_is_not_added_to_faults_that_the_user_named():
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_a_search_of_processes_finds_a_bug_that_needs_a_crash_at_the_right_moment(tmp_path):
-    options = ("--on=local", "--seeds=20", "--jobs=3", "--shrink=0", "--json")
+    options = ("--on=local", "--runs=20", "--jobs=3", "--shrink=0", "--json")
     ended = splitbrain("explore", "kv", "--bug=ack-before-sync", *options, folder=tmp_path)
     assert json.loads(ended.stdout)["valid"] is False, ended.stderr

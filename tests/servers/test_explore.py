@@ -226,7 +226,7 @@ def test_a_campaign_generates_plans_unless_a_test_has_faults_a_plan_or_bounds(tm
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_a_search_finds_the_setting_and_the_task_that_crash_a_server_and_shrinks_the_plan(tmp_path):
-    options = ("--on=local", "--faults=compact", "--seeds=6", "--jobs=2", "--shrink=4", "--json")
+    options = ("--on=local", "--faults=compact", "--runs=6", "--jobs=2", "--shrink=4", "--json")
     ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
     assert ended.returncode == 1, ended.stdout + ended.stderr
     (found,) = json.loads(ended.stdout)["violations"]
@@ -239,7 +239,7 @@ def test_a_search_finds_the_setting_and_the_task_that_crash_a_server_and_shrinks
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_a_bug_that_shows_first_in_every_run_does_not_hide_another(tmp_path):
-    options = ("--on=local", "--faults=none", "--seeds=2", "--jobs=1", "--shrink=0", "--keep-going", "--json")
+    options = ("--on=local", "--faults=none", "--runs=2", "--jobs=1", "--shrink=0", "--keep-going", "--json")
     ended = splitbrain("explore", f"{TOY}:TwiceWrong", *options, folder=tmp_path)
     first, second = json.loads(ended.stdout)["violations"]
     assert 'Key "k0"' in first["summary"]
@@ -253,7 +253,7 @@ def test_a_bug_that_shows_first_in_every_run_does_not_hide_another(tmp_path):
 @pytest.mark.cluster
 @pytest.mark.nightly
 def test_a_search_of_a_correct_server_says_what_it_covered(tmp_path):
-    options = ("--on=local", "--seeds=8", "--jobs=2", "--setting=mode=sync")
+    options = ("--on=local", "--runs=8", "--jobs=2", "--setting=mode=sync")
     ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert "kinds of log line" in ended.stdout or "1 kind of log line" in ended.stdout
@@ -295,6 +295,6 @@ def test_an_aimed_fault_is_within_the_fault_model():
 @pytest.mark.slow
 def test_a_search_stops_when_its_first_cluster_never_serves(tmp_path):
     system = variant(tmp_path, "startup, ready = 5, lambda self, db: False")
-    done = splitbrain("explore", system, "--on=local", "--nodes=1", "--jobs=1", "--seeds=3", folder=tmp_path)
+    done = splitbrain("explore", system, "--on=local", "--nodes=1", "--jobs=1", "--runs=3", folder=tmp_path)
     assert done.returncode == 2
     assert [path.name for path in tmp_path.glob("store/mine/*")] == ["failed-start"]

@@ -106,7 +106,9 @@ def test_explore_refuses_servers_and_says_what_to_use():
 
 def test_on_local_the_usual_faults_are_those_that_work_there(tmp_path):
     (tmp_path / "mine.py").write_text(ADAPTER.format(""))
-    usual, local = (prepare(RunOptions(f"{tmp_path}/mine.py:Mine", on=on)).spec for on in (None, "local"))
+    usual, local = (
+        prepare(RunOptions(f"{tmp_path}/mine.py:Mine", on=on, time_limit=15)).spec for on in (None, "local")
+    )
     assert (usual.on, usual.faults) == ("netns", {"partition", "kill", "pause"})
     assert local.faults == {"kill", "pause"}
 

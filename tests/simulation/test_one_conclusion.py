@@ -30,7 +30,7 @@ def reasons(tmp_path, monkeypatch, capfd):
         flags = ["--bug", bug, "--faults", "none"] if bug else []
         return [
             str(caught.value),
-            command("explore", system, "--seeds", str(runs), *flags),
+            command("explore", system, "--runs", str(runs), *flags),
             command("campaign", "plan.toml", "--allow", str(HERE)),
         ]
 

@@ -113,7 +113,7 @@ def test_sizes_before_and_after_are_told(small_read):
     assert (small_read.before.faults, small_read.before.nodes) == (5, 5)
     assert small_read.before.overrides > 1000
     assert small_read.after.operations == len(small_read.case.operations)
-    assert str(small_read.after).endswith("1 fault, 0 delays or losses")
+    assert str(small_read.after).endswith("and 1 fault")
 
 
 def test_the_small_case_survives_being_written_down(small_read):

@@ -66,7 +66,9 @@ def system(tmp_path, monkeypatch):
     ids=["loops", "blocks", "catches everything"],
 )
 def test_a_step_that_does_not_end_is_undecided_and_its_line_is_named(system, body, tmp_path, capsys):
-    assert main(["explore", system(body), "--jobs", "1", "--time", "600", "--store", str(tmp_path)]) == 2
+    assert (
+        main(["explore", system(body), "--jobs", "1", "--time-limit", "600", "--store", str(tmp_path)]) == 2
+    )
     said = capsys.readouterr().err
     assert "did not end within 0.5 s" in said
     assert f"mine.py, line {7 if 'try' in body else 6}, in serve_any" in said
@@ -109,7 +111,7 @@ def test_an_interrupt_keeps_what_was_found(system, kept, tmp_path, capsys, monke
     monkeypatch.setattr(ExplorationLine, "campaign", interrupt)
     if not kept:
         monkeypatch.setattr("splitbrain.cli.explore.keep_case", interrupt)
-    words = ["--jobs", "1", "--time", "600", "--keep-going", "--store", str(tmp_path)]
+    words = ["--jobs", "1", "--time-limit", "600", "--keep-going", "--store", str(tmp_path)]
     assert main(["explore", system("raise ValueError"), *words]) == 1
     said = capsys.readouterr().out
     assert "raised ValueError" in said
@@ -150,8 +152,7 @@ def test_an_exception_is_shown(system, body, code, shown, tmp_path, capsys, monk
     reference = system(body)
     monkeypatch.delenv(watchdog.VARIABLE)
     assert (
-        main(["explore", reference, "--jobs", "1", "--seeds", "3", "--store", str(tmp_path), "--json"])
-        == code
+        main(["explore", reference, "--jobs", "1", "--runs", "3", "--store", str(tmp_path), "--json"]) == code
     )
     verdict = json.loads(capsys.readouterr().out)
     assert shown in " ".join([verdict["reason"], *(each["summary"] for each in verdict["violations"])])

@@ -8,6 +8,7 @@ import pytest
 
 from splitbrain.campaign.plan import NUMBERS, read_plan
 from splitbrain.cli.help import TOPICS
+from splitbrain.cli.names import OF_A_RUN
 from splitbrain.cli.run import find_hosts, run
 from splitbrain.errors import UsageError
 from splitbrain.spec.keywords import run_options
@@ -28,6 +29,7 @@ EVERY = {
     "fault_interval": 2.0,
     "seed": 0,
     "bugs": ["a"],
+    "consistency": "sequential",
     "promises": ["b", "c"],
     "settings": {"d": 1},
     "hosts": ["db1"],
@@ -50,7 +52,9 @@ def plan_with(tmp_path, name, value):
 def test_each_option_is_a_field_or_a_setting_and_has_a_topic_in_the_help():
     own = {name for name, option in OPTIONS.items() if not option.is_setting}
     assert own == {field.name for field in fields(RunOptions)} - {"system"} == EVERY.keys()
-    assert set(map(flag_of, OPTIONS)) <= {flag for topic in TOPICS["run"] for flag in topic.options.split()}
+    assert {OF_A_RUN.get(flag, [flag])[0] for flag in map(flag_of, OPTIONS)} <= {
+        flag for topic in TOPICS["run"] for flag in topic.options.split()
+    }
 
 
 def test_keywords_survive_the_command_line():

@@ -47,7 +47,7 @@ def shop(tmp_path):
 
 
 def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain, tmp_path):
-    ended = splitbrain("sql", "sqlite:", "--trials", 30)
+    ended = splitbrain("sql", "sqlite:", "--runs", 30)
     assert ended.code == 0
     assert "VALID  SERIALIZABLE satisfied serializable in 30 trials." in ended.out
     assert ["phantom", "not", "in", "30", "*"] in map(str.split, ended.out.splitlines())
@@ -57,7 +57,7 @@ def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain
 
 def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitbrain, shop):
     before = contents(shop)
-    ended = splitbrain("sql", f"sqlite:{shop}", "--trials", 3, "--json")
+    ended = splitbrain("sql", f"sqlite:{shop}", "--runs", 3, "--json")
     assert (ended.code, contents(shop)) == (2, before)
     assert "only 3 trials" in ended.json["reason"]
 
@@ -67,7 +67,7 @@ def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitb
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGHUP, signal.SIGKILL])
 def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain, shop, tmp_path, how):
     before = contents(shop)
-    words = [sys.executable, "-m", "splitbrain", "sql", f"sqlite:{shop}", "--time", "200"]
+    words = [sys.executable, "-m", "splitbrain", "sql", f"sqlite:{shop}", "--time-limit", "200"]
     environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
     with subprocess.Popen(
         words, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True,
@@ -136,7 +136,7 @@ def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypa
 @pytest.mark.slow
 def test_an_engine_of_ones_own_is_convicted_and_its_witness_is_a_run(splitbrain, tmp_path):
     (tmp_path / "mine.py").write_text(NO_TRANSACTIONS)
-    ended = splitbrain("sql", "careless:", "--engine", "./mine.py:Careless", "--trials", 4, "--json")
+    ended = splitbrain("sql", "careless:", "--engine", "./mine.py:Careless", "--runs", 4, "--json")
     assert ended.code == 1
     assert {"G0", "G1a", "G1b"} <= ended.cells["SERIALIZABLE"].keys()
     run = ended.cells["SERIALIZABLE"]["G1b"]["witness"]["run"]
@@ -146,14 +146,14 @@ def test_an_engine_of_ones_own_is_convicted_and_its_witness_is_a_run(splitbrain,
     assert splitbrain("replay", run).code == 1
     assert "UPDATE witness SET" in (tmp_path / splitbrain("report", run).out.strip()).read_text()
     assert "sql-careless" in splitbrain("runs").out
-    assert splitbrain("serve", "--export", "site").code == 0
+    assert splitbrain("serve", "--html", "site").code == 0
     assert "is a witness of `splitbrain sql`" in splitbrain("shrink", run).err
 
 
 @pytest.mark.slow
 def test_duckdb_has_write_skew_and_no_phantom(splitbrain):
     pytest.importorskip("duckdb")
-    ended = splitbrain("sql", "duckdb:", "--trials", 22, "--expect", "serializable", "--json")
+    ended = splitbrain("sql", "duckdb:", "--runs", 22, "--consistency", "serializable", "--json")
     assert (ended.code, ended.cells["SNAPSHOT"].keys()) == (1, {"G2-item", "G2", "read-only"})
 
 

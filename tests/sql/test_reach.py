@@ -19,7 +19,7 @@ ENGINES = Path(__file__).with_name("small_engines.py")
     ],
 )
 def test_a_small_engine_shows_the_anomalies_of_the_rule_that_it_lacks(splitbrain, engine, anomalies):
-    ended = splitbrain("sql", "small:", "--engine", f"{ENGINES}:{engine}", "--trials", 300, "--json")
+    ended = splitbrain("sql", "small:", "--engine", f"{ENGINES}:{engine}", "--runs", 300, "--json")
     seen = set(ended.cells["SERIALIZABLE"])
     assert anomalies <= seen
     assert (ended.code, bool(seen)) == ((1, True) if anomalies else (0, False)), ended.json["reason"]

@@ -33,7 +33,7 @@ END = "end-of-answer"
 
 def table(splitbrain, url, *more):
     """Run each known shape once."""
-    return splitbrain("sql", url, "--trials", len(SHAPES), "--json", *more)
+    return splitbrain("sql", url, "--runs", len(SHAPES), "--json", *more)
 
 
 def paste(script, client, stack):
@@ -65,7 +65,9 @@ def paste(script, client, stack):
 
 
 def test_postgresql_has_its_known_table_and_psql_shows_each_witness(splitbrain, postgresql):
-    ended = table(splitbrain, postgresql.url, "--expect", "serializable", "--expect", "snapshot-isolation")
+    ended = table(
+        splitbrain, postgresql.url, "--consistency", "serializable", "--consistency", "snapshot-isolation"
+    )
     assert {level: set(cells) for level, cells in ended.cells.items()} == POSTGRESQL
     assert ended.code == 0
     assert "apart from documented behaviour: key returned twice" in ended.json["reason"]
@@ -118,7 +120,7 @@ def test_the_password_is_nowhere_and_a_stored_run_contacts_nothing_unless_allowe
 ):
     secret, shown = postgresql.password, postgresql.url.replace("test@", "ann@")
     url = shown.replace("ann@", f"ann:{secret}@")
-    found = splitbrain("sql", url, "--level", "read-committed", "--trials", 9, "--json")
+    found = splitbrain("sql", url, "--level", "read-committed", "--runs", 9, "--json")
     witness = found.cells["READ COMMITTED"]["G-single"]["witness"]
     refused, wrong = splitbrain("replay", witness["run"]), splitbrain("sql", url.replace("@", "x@"))
     assert (refused.code, wrong.code) == (64, 64)
@@ -149,5 +151,5 @@ def test_serializable_raises_no_alarm(splitbrain, request, engine):
     url = {"sqlite": "sqlite:", "mariadb": f"mariadb://test@127.0.0.1:{server}/test"}.get(
         engine
     ) or server.url
-    ended = splitbrain("sql", url, "--level", "serializable", "--trials", 3000 + len(SHAPES), "--json")
+    ended = splitbrain("sql", url, "--level", "serializable", "--runs", 3000 + len(SHAPES), "--json")
     assert (ended.code, ended.cells) == (0, {"SERIALIZABLE": {}})

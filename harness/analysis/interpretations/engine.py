@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 BASE_SECONDS, FIRST_CHECK_FACTOR, SECONDS_PER_OPERATION = 5.0, 2.0, 1e-4
 """A source gets 5 s, plus twice the time of the first check, plus 0.1 ms per operation.
 
-This is CPU time, so that a busy machine reaches the same verdict. `--timeout` ends it too.
+This is CPU time, so that a busy machine reaches the same verdict. `--time-limit` ends it too.
 """
 BASE_CONFIGURATIONS, CONFIGURATIONS_PER_OPERATION = 2_000_000, 100
 """Search configurations per alternative, so that a hard one leaves time for the others."""

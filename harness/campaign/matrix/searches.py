@@ -78,8 +78,8 @@ def carry_out(search: Search, store: Path, jobs: int) -> BugSearchResult:
 
 def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
     _, *options = run_words(_options(search, 0))
-    words = ["explore", *options, "--time", f"{search.seconds:g}", "--jobs", str(jobs)]
-    words += () if search.seeds is None else ("--seeds", str(search.seeds))
+    words = ["explore", *options, "--time-limit", f"{search.seconds:g}", "--jobs", str(jobs)]
+    words += () if search.seeds is None else ("--runs", str(search.seeds))
     words += () if search.bugs else ("--keep-going",)
     verdict = Subcommand(words, store, search.seconds).wait()
     result = BugSearchResult(search=search, runs=verdict.get("runs", 0), seconds=verdict.get("seconds", 0.0))

@@ -94,7 +94,7 @@ class RealBisection:
         if not self._failed[bad]:
             raise UsageError(
                 f"{name} did not show the failure in {self._passed[bad]:,} runs of its plan. Name a failing "
-                "revision with --bad, or allow more --time if the failure is rare."
+                "revision with --bad, or allow more --time-limit if the failure is rare."
             )
 
     def _next(self) -> int | None:

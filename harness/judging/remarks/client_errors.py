@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from ...verdict import Aside
 from ..rules.attempts import commonest_errors, was_served
 
 if TYPE_CHECKING:
@@ -28,7 +29,9 @@ def many_errors(history: History) -> list[str]:
         f"{count:,} time{'s' * (count > 1)} {_short(error)}"
         for error, count in commonest_errors(op.error for op in failed)
     )
-    return [f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."]
+    remark = f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."
+    # Faults cause errors. Only if most operations end so is there something to look into.
+    return [remark if 2 * len(failed) > len(history) else Aside(remark)]
 
 
 def _short(error: str) -> str:

@@ -14,6 +14,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.events import DiskPoint, NodeGaveUp
 from ...findings.fingerprint import SIGNATURE
+from ...verdict import Aside
 from ..context import injection_times
 from ..rules.thresholds import SETTLE
 from .lost_files import by_pattern, losses_in_words, lost_files
@@ -108,7 +109,8 @@ def remarks_on_strikes(
         return []
     times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
     hit = sum(point.hit > 0 for point in points)
-    remarks = [f"Faults struck {times}, and hit {hit:,} of the {len(points):,} crash points that were seen."]
+    reach = f"{hit:,} of the {len(points):,} kinds of disk call at which the server can be crashed"
+    remarks: list[str] = [Aside(f"Faults struck {times}, at {reach}.")]
     if not violations:
         return remarks
     evidence = violations[0].evidence

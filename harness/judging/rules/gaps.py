@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
-from ...verdict import BY_CHANCE, Gate
+from ...verdict import BY_CHANCE, Aside, Gate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -49,16 +49,24 @@ def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
 
 
 def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
-    """Name the first gaps of a run, and count the others."""
+    """Name the first gaps of a run, and count the others. If each is of one short fault, that is an aside."""
     gaps = [
-        clause.format(kinds=listed(kinds, "or"), span=span)
-        for check, clause in CLAUSES.items()
+        (check, span, kinds)
+        for check in CLAUSES
         for gate in gates
         if gate.gate == check
         for span, kinds in gate.observed.get(BY_CHANCE, {}).items()
     ]
     if not gaps:
         return []
-    if others := len(gaps[GAPS_SHOWN:]):
-        gaps[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
-    return [f"Put down to chance: {'; '.join(gaps)}. Raise --rate and --concurrency to test that."]
+    told = [CLAUSES[check].format(kinds=listed(kinds, "or"), span=span) for check, span, kinds in gaps]
+    if others := len(told[GAPS_SHOWN:]):
+        told[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
+    remark = (
+        f"Some operations were too rare to be tested everywhere: {'; '.join(told)}. To test them, raise "
+        "--rate and --concurrency."
+    )
+    is_minor = all(
+        check == "attempted-during-faults" and not span.startswith("any ") for check, span, _ in gaps
+    )
+    return [Aside(remark) if is_minor else remark]

@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
 
-from ...verdict import Cause
+from ...verdict import Aside, Cause
 from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span
@@ -140,15 +140,19 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
                 if attempt.served:
                     continue
                 if id(attempt) in counted:
-                    reasons["showed no lasting rise over the time before the faults"] += 1
+                    reasons["came at no higher rate than before the faults"] += 1
                 elif attempt.invoked < back < FOREVER:
                     reasons["went to a node that was slow to come back"] += 1
                 else:
-                    reasons["went to a node that was taken for a standby, since others served"] += 1
+                    reasons["went to a node that seems to be a standby, since others served"] += 1
     if not reasons:
         return []
     parts = "; ".join(f"{count:,} {reason}" for reason, count in reasons.most_common())
-    return [f"Some operations failed while service was owed, and were excused: {parts}."]
+    return [
+        Aside(
+            f"Some operations failed when the system should have served, but that is no violation: {parts}."
+        )
+    ]
 
 
 def rise_since_last_fault(facts: Facts) -> Objection | None:

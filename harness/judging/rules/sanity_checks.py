@@ -24,8 +24,8 @@ from splitbrain.checkers.values import listed
 from ... import parts
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
-from ...verdict import Gate
-from .attempts import FOREVER, Track, unseen
+from ...verdict import Aside, Gate
+from .attempts import FOREVER, READS, Track, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import effective_faults, misses
@@ -55,7 +55,10 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
         _some_took_effect(facts) if is_dense else _took_effect(facts),
         _ended(facts.faults),
         _fired([each for each in facts.faults if each.began or not is_dense], facts.aimed_series),
-        _attempted(_windows(facts.faults, as_one=is_dense), functions),
+        _attempted(
+            _windows(facts.faults, as_one=is_dense),
+            {"operation": facts.attempts.all} if is_dense else functions,
+        ),
         *(() if facts.is_safety_only else _served(Availability(facts))),
         # Among dense faults, a request to change the members may find no leader.
         _sound([each for each in facts.faults if each.took_effect or not is_dense], facts.errors),
@@ -86,10 +89,14 @@ def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
 
 
 def _overlapped(attempts: Track) -> Gate:
-    """Count the operations that were invoked before an earlier, completed one had returned."""
-    overlapping, latest = 0, -1
+    """Count the operations that were invoked before an earlier, completed one had returned.
+
+    The reads after the last change don't count: a run reads all keys back at once, however idle it was.
+    """
+    changes = [attempt.ended for attempt in attempts if attempt.kind not in READS]
+    overlapping, latest, last_change = 0, -1, max(changes, default=FOREVER)
     for attempt in attempts:
-        overlapping += attempt.position < latest
+        overlapping += attempt.position < latest and attempt.invoked <= last_change
         latest = max(latest, attempt.completion)
     return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
 
@@ -147,7 +154,7 @@ def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
         (gate.observed for gate in gates if gate.gate == "faults-took-effect"), {}
     )
     return [
-        f"{name} tested nothing, unlike others of its kind: {why.removesuffix('.')}."
+        Aside(f"{name} tested nothing, unlike others of its kind: {why.removesuffix('.')}.")
         for name, why in list(observed.get("without effect", {}).items())[:REMARKS_SHOWN]
     ]
 

@@ -23,8 +23,9 @@ A search has time for only dozens of real runs, so it does not leave them all to
 - If a run shows something new, it tries variations of that run. New means another kind of log line or error,
   another crash point, or more changes of leader.
 
-The search plans its runs to end within `--time`, judging by how long the earlier runs took. Once it is 10 %
-over `--time`, it cuts off the remaining runs. A run that is cut off counts only if it shows a violation, or
-as UNKNOWN if it had waited for the system for longer than other runs did. If `--time` may be too short for
-one run to start and to prove an outage, the command says so at the start, and still finishes its first run.
+The search plans its runs to end within `--time-limit`, judging by how long the earlier runs took. Once it is
+10 % over `--time-limit`, it cuts off the remaining runs. A run that is cut off counts only if it shows a
+violation, or as UNKNOWN if it had waited for the system for longer than other runs did. If `--time-limit` may
+be too short for one run to start and to prove an outage, the command says so at the start, and still finishes
+its first run.
 """

@@ -236,8 +236,8 @@ class Search:
         if seconds is None or seconds >= startup + system.recovery + patience:
             return ""
         return (
-            f"--time {seconds:g} may not be met: the first run is always finished, and {system.name} gets up "
-            f"to {startup:g} s to start, and {patience:g} s to recover from a fault."
+            f"--time-limit {seconds:g} may not be met: the first run is always finished, and {system.name} "
+            f"gets up to {startup:g} s to start, and {patience:g} s to recover from a fault."
         )
 
     def _is_over_time(self) -> bool:

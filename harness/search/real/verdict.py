@@ -76,7 +76,9 @@ def _conclude(space: Space, progress: Progress) -> Summary:
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]:
         faults = ", ".join(untested)
-        doubts.append(Doubt(f"No violation in {runs}, but no valid run had {faults}; allow more --time."))
+        doubts.append(
+            Doubt(f"No violation in {runs}, but no valid run had {faults}; allow more --time-limit.")
+        )
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
     return conclude(
         tally,

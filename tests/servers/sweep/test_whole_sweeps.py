@@ -101,7 +101,7 @@ def test_a_sweep_that_fails_fast_ends_at_its_first_confirmed_finding(postgresql,
 
 @pytest.mark.nightly
 def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
-    assert sweep(COUPONS, "--setting", "fixed=true", "--seeds", "4", folder=tmp_path)["valid"] == "unknown"
+    assert sweep(COUPONS, "--setting", "fixed=true", "--runs", "4", folder=tmp_path)["valid"] == "unknown"
     verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
     assert (verdict["valid"], verdict["trials"]["ok"]) == (True, 63)
 
@@ -213,7 +213,7 @@ def sweep_of_disk(style, *words, folder):
 
 
 def test_the_renames_of_maintenance_are_tried_first_and_only_a_crash_between_them_does_harm(fuse, tmp_path):
-    verdict = sweep_of_disk("TwoRenames", "--seeds=9", folder=tmp_path)
+    verdict = sweep_of_disk("TwoRenames", "--runs=9", folder=tmp_path)
     broken = {step.partition(" (")[0] for (step, _), result in not_ok(verdict).items() if result == ["LIN"]}
     assert broken
     assert broken <= {"after rename log.old", "before rename log"}
@@ -231,7 +231,7 @@ def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgr
     service, connect = tmp_path / "service.py", 'psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)'
     shared = f"from contextlib import nullcontext\nDB = {connect}\ndef redeem"
     service.write_text(service.read_text().replace(connect, "nullcontext(DB)").replace("def redeem", shared))
-    verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--seeds=6", folder=tmp_path)
+    verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--runs=6", folder=tmp_path)
     assert verdict["trials"]["ok"] == 0
     assert "redeem had no answer afterwards" in " ".join(verdict["remarks"])
 

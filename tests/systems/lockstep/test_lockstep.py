@@ -268,7 +268,7 @@ def test_explore_shrink_cause_and_bisect_work_on_a_program(typed, tmp_path):
         (tmp_path / "source").write_text(f"{edited(*edits)}# {number}\n")
         git("add", "system.py", "source")
         git("commit", "-m", f"change {number}")
-    (found,) = typed("explore", "./system.py:Store", "--jobs", "1", "--seeds", "100")["violations"]
+    (found,) = typed("explore", "./system.py:Store", "--jobs", "1", "--runs", "100")["violations"]
     assert found["kind"] == "LIN"
     typed("shrink", found["file"], "--runs", "150", "--output", "small.json")
     assert len(json.loads((tmp_path / "small.json").read_text())["case"]["operations"]) <= 8

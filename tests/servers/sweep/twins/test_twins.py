@@ -70,7 +70,7 @@ def sweep(twin, folder, seconds=MOST_SECONDS):
         *("explore", system, "--sweep", "--fail-fast", "--json", "--faults", twin.program.shown_by),
         *kit.flags,
         *("--nodes", f"{role}={kit.nodes}", "--setting", f"bug={json.dumps(twin.has_bug)}"),
-        *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time", str(seconds)),
+        *("--setting", f"disguises={'+'.join(twin.disguises)}", "--time-limit", str(seconds)),
         folder=folder,
     )
     (folder / "verdict.json").write_text(done.stdout)
