@@ -9,7 +9,7 @@ from multiprocessing import get_context
 from time import process_time
 from typing import TYPE_CHECKING, TypeVar
 
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.space import Limits
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ def search(system: str, bugs: tuple[str, ...], first: int, seeds: int) -> Search
 
     The result's seconds are those of the processor, so other work on the machine hardly changes them.
     """
-    task = replace(plan_campaign(system, (), Limits(), sample=0), bugs=bugs)
+    task = replace(search_task(system, (), Limits(), sample=0), bugs=bugs)
     gc.disable()  # as in the workers of a search: garbage is collected between runs
     begun = process_time()
     done = explore(

@@ -25,7 +25,7 @@ from kept import keep, read
 from machine import machine
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions
-from splitbrain.search.real.search import Budget, Search
+from splitbrain.search.real.search import Budget, RealSearch
 from splitbrain.search.real.space import open_space
 
 if TYPE_CHECKING:
@@ -111,7 +111,9 @@ def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, 
         }
 
     budget = Budget(arguments.seconds, jobs=arguments.jobs)
-    search = Search(open_space(options), arguments.store / f"{name}-{number}", budget, number * SEEDS_A_TRY)
+    search = RealSearch(
+        open_space(options), arguments.store / f"{name}-{number}", budget, number * SEEDS_A_TRY
+    )
     try:
         progress = search.run(lambda now: bool(bugs) and len(found(now)) == len(bugs))
     except UsageError as error:  # the server is not installed, or did not start in time

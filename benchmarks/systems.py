@@ -26,12 +26,12 @@ from splitbrain.report.text import render_table
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
-from splitbrain.spec.run_spec import Operation, RunSpec, places
+from splitbrain.spec.run_spec import RunSpec, ScriptedOperation, places
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.simulation.simulate import Outcome
+    from splitbrain.simulation.simulate import SimulatedOutcome
     from splitbrain.systems.system import System
 
 MILLISECOND = 1_000_000
@@ -54,7 +54,9 @@ class Cost(NamedTuple):
     idle: float
 
 
-def quiet(system: str, seconds: float, operations: Sequence[Operation], delay: int = DELAY) -> RunSpec:
+def quiet(
+    system: str, seconds: float, operations: Sequence[ScriptedOperation], delay: int = DELAY
+) -> RunSpec:
     """Return a run without faults or chance that does just these operations."""
     described: type[System] = registry.find("systems", system).value
     return RunSpec(
@@ -70,7 +72,7 @@ def quiet(system: str, seconds: float, operations: Sequence[Operation], delay: i
     )
 
 
-def ordinary(system: str, count: int, first: int = WARM, pause: int = PAUSE) -> list[Operation]:
+def ordinary(system: str, count: int, first: int = WARM, pause: int = PAUSE) -> list[ScriptedOperation]:
     """Return what the system's workload asks for first, spread over time."""
     described: type[System] = registry.find("systems", system).value
     found = registry.find("workloads", described.workloads[0], beside=described)
@@ -88,14 +90,14 @@ def ordinary(system: str, count: int, first: int = WARM, pause: int = PAUSE) -> 
     asked = [line for line in drawn.lines if line["type"] == "invoke"][:count]
     assert asked, f"{found.name} makes no operations"
     return [
-        Operation(
+        ScriptedOperation(
             first + number * pause, number % case.concurrency, line["f"], line.get("key"), line.get("value")
         )
         for number, line in enumerate(asked)
     ]
 
 
-def between_nodes(outcome: Outcome) -> int:
+def between_nodes(outcome: SimulatedOutcome) -> int:
     """Count what nodes sent to each other once the cluster was up."""
     assert outcome.trace is not None
     return sum(
@@ -125,7 +127,7 @@ def measure(system: str) -> Cost:
     )
 
 
-def round_trips(outcome: Outcome) -> str:
+def round_trips(outcome: SimulatedOutcome) -> str:
     """Return what the client that was best served waited for."""
     began: dict[int, int] = {}
     took: dict[int, list[float]] = {}
@@ -146,7 +148,7 @@ def draw(system: str) -> str:
     runs = []
     for thread in range(threads):
         operations = [
-            Operation(START + number * PAUSE // 5, thread, each.f, each.key, each.value)
+            ScriptedOperation(START + number * PAUSE // 5, thread, each.f, each.key, each.value)
             for number, each in enumerate(list(asked.values())[-DRAWN:])
         ]
         case = quiet(system, (operations[-1].at + PAUSE // 5) / SECOND, operations, delay=2 * MILLISECOND)

@@ -41,7 +41,7 @@ from .readers.source import Entry, Source
 
 if TYPE_CHECKING:
     from .dialects.log import Log
-    from .dialects.records import Record
+    from .dialects.records import LogRecord
 
 
 Format: TypeAlias = Literal["auto", "jsonl", "json", "edn", "jepsen-log", "csv", "log", "polysi", "dbcop"]
@@ -125,7 +125,7 @@ class _Gathered:
     def __init__(self, source: str, names: Names, files: Sequence[Path] = ()) -> None:
         self.source, self.names, self.files = source, names, files
         self.builder = HistoryBuilder(source)
-        self.records: list[Record] = []
+        self.records: list[LogRecord] = []
         self.notes: list[str] = []
         self.format = ""
         self._is_unordered = False
@@ -164,10 +164,10 @@ class _Gathered:
             self._is_unordered = True
             rest = translate_etcd(source, rest, self.notes)
         elif is_foreign or self.names or not is_ours(first.fields) or names_process(first.fields):
-            from .dialects.records import Record  # noqa: PLC0415 - only for such files
+            from .dialects.records import LogRecord  # noqa: PLC0415 - only for such files
 
             for line, entry in rest:
-                self.records.append(Record.of(source, line, entry))  # those before a torn line count
+                self.records.append(LogRecord.of(source, line, entry))  # those before a torn line count
             return
         for line, entry in rest:
             self.builder.add(line, entry)

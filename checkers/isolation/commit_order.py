@@ -23,7 +23,7 @@ from .dependency_graph import DEPENDENCIES, FOREVER, PROCESS, RW, order, unfold
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
-    from .dependency_graph import Graph, Order
+    from .dependency_graph import ComponentOrder, Graph
 
 ON_SNAPSHOTS = tuple({**steps, PROCESS: 0} for steps in NOT_ADJACENT)
 
@@ -104,7 +104,7 @@ def _take_late_snapshots(graph: Graph, transactions: Column, snapshots: Column) 
                 snapshots[node] = min(snapshots[node], place[target[edge]])
 
 
-def _places(graph: Graph, found: Order, *, in_time: bool) -> Column | None:
+def _places(graph: Graph, found: ComponentOrder, *, in_time: bool) -> Column | None:
     """Return the nodes in topological order, or None if no order exists."""
     if not found.acyclic:
         return None
@@ -117,7 +117,7 @@ def _places(graph: Graph, found: Order, *, in_time: bool) -> Column | None:
 
 
 @kernel
-def _sort(graph: Graph, found: Order, places: Column, serial: Column) -> bool:
+def _sort(graph: Graph, found: ComponentOrder, places: Column, serial: Column) -> bool:
     """Sort the nodes topologically into `places`, and by their points (see `dependency_graph`) into `serial`.
 
     Returns whether every point precedes its node's return, so that `serial` respects real time.

@@ -69,7 +69,7 @@ class Graph(NamedTuple):
     returned: Column
 
 
-class Order(NamedTuple):
+class ComponentOrder(NamedTuple):
     """The strongly connected components of a graph, numbered in reverse topological order.
 
     `component` is by node. By component, `size` counts its nodes, and `latest` is the last-invoked node among
@@ -140,11 +140,11 @@ def _sort_into_rows(edges: Edges, graph: Graph) -> None:
         graph.target[place], graph.label[place] = edges.target[edge], edges.label[edge]
 
 
-def order(graph: Graph, mask: int) -> Order:
+def order(graph: Graph, mask: int) -> ComponentOrder:
     """Compute the components of the subgraph whose edge kinds are in a mask."""
     nodes = len(graph.invoke)
     component, size = zeros(nodes), zeros(nodes)
-    found = Order(component, size, filled(nodes, -1), _components(graph, mask, component, size))
+    found = ComponentOrder(component, size, filled(nodes, -1), _components(graph, mask, component, size))
     _points(graph, mask, found)
     return found
 
@@ -203,7 +203,7 @@ def _components(graph: Graph, mask: int, component: Column, size: Column) -> int
 
 
 @kernel
-def _points(graph: Graph, mask: int, found: Order) -> None:
+def _points(graph: Graph, mask: int, found: ComponentOrder) -> None:
     """Compute `latest` for each component, in topological order."""
     first, target, label, invoke = graph.first, graph.target, graph.label, graph.invoke
     component, size, latest, count = found.component, found.size, found.latest, found.total

@@ -37,7 +37,7 @@ PRUNING_ROUNDS, NEARBY_NODES, NEARBY_SPANS = 6, 1024, 8
 """Pruning follows paths across this many places of the order, and compares a span with this many after it."""
 
 
-class Span(NamedTuple):
+class OrderedSpan(NamedTuple):
     """A span precedes another if each of its `ends` precedes the other's node in `begins` at that place."""
 
     begins: tuple[int, ...]
@@ -54,8 +54,8 @@ class _Reason(NamedTuple):
 class _Choice(NamedTuple):
     """An order of two spans, and the decisions that it rests on. A decision rests on itself."""
 
-    first: Span
-    second: Span
+    first: OrderedSpan
+    second: OrderedSpan
     decisions: Decisions
 
 
@@ -66,7 +66,7 @@ class Contradiction(NamedTuple):
 
 
 def order_nodes(
-    priority: Sequence[float], edges: Iterable[Edge], groups: Sequence[Sequence[Span]], *, prune: bool
+    priority: Sequence[float], edges: Iterable[Edge], groups: Sequence[Sequence[OrderedSpan]], *, prune: bool
 ) -> list[int] | Contradiction:
     """Return each node's place in an order that keeps the edges, and as far as possible has no overlaps.
 
@@ -105,7 +105,9 @@ def _proof(graph: OrderedGraph, forced: Mapping[Edge, _Reason], cycle: _Reason) 
     return nodes
 
 
-def _forced_edges(graph: OrderedGraph, groups: Sequence[Sequence[Span]]) -> Iterator[tuple[Edge, Edge]]:
+def _forced_edges(
+    graph: OrderedGraph, groups: Sequence[Sequence[OrderedSpan]]
+) -> Iterator[tuple[Edge, Edge]]:
     """Yield the edges that put one span before another, and the ends of a path that excludes the opposite."""
     place, descendants = graph.place, graph.descendants_within(NEARBY_NODES)
 
@@ -130,13 +132,13 @@ class _Separation:
     """Adds edges to a graph until no spans of a group overlap."""
 
     def __init__(
-        self, graph: OrderedGraph, groups: Sequence[Sequence[Span]], priority: Sequence[float]
+        self, graph: OrderedGraph, groups: Sequence[Sequence[OrderedSpan]], priority: Sequence[float]
     ) -> None:
         self._graph, self._groups, self._priority = graph, groups, priority
         self._numbers = count()
         self._choices: dict[int, _Choice] = {}
         self._resting_on: dict[int, list[int]] = defaultdict(list)
-        self._impossible: set[tuple[Span, Span]] = set()
+        self._impossible: set[tuple[OrderedSpan, OrderedSpan]] = set()
 
     def run(self, most_steps: int) -> None:
         graph, place = self._graph, self._graph.place
@@ -161,16 +163,16 @@ class _Separation:
             changed.update(number for node in graph.moved for number in groups_of.get(node, ()))
             graph.moved.clear()
 
-    def _overlap(self, one: Span, other: Span) -> bool:
+    def _overlap(self, one: OrderedSpan, other: OrderedSpan) -> bool:
         return not (
             self._precedes(one, other) or self._precedes(other, one) or (one, other) in self._impossible
         )
 
-    def _precedes(self, first: Span, second: Span) -> bool:
+    def _precedes(self, first: OrderedSpan, second: OrderedSpan) -> bool:
         place = self._graph.place
         return all(place[end] < place[begin] for end, begin in zip(first.ends, second.begins, strict=True))
 
-    def _decide(self, first: Span, second: Span) -> None:
+    def _decide(self, first: OrderedSpan, second: OrderedSpan) -> None:
         """Order two spans, this way if possible, and reverse earlier decisions if neither way is."""
         number = next(self._numbers)
         blamed = self._choose(number, _Choice(first, second, frozenset({number})))

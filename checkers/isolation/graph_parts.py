@@ -19,7 +19,7 @@ from .dependency_graph import BEFORE_ALL, Graph, order
 if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
-    from .dependency_graph import Order
+    from .dependency_graph import ComponentOrder
 
 
 class Part(NamedTuple):
@@ -29,7 +29,7 @@ class Part(NamedTuple):
     nodes: Column
 
 
-def cyclic_part(graph: Graph, mask: int, ordered: Order | None = None) -> Part | None:
+def cyclic_part(graph: Graph, mask: int, ordered: ComponentOrder | None = None) -> Part | None:
     """Return the subgraph of the nodes and masked edges that lie on cycles, or None if there are none.
 
     `ordered` is the result of `order(graph, mask)`, if the caller has it.
@@ -93,7 +93,7 @@ def _copy_chosen(
         copied.first[copy + 1] = count
 
 
-def late_part(graph: Graph, mask: int, ordered: Order) -> Part | None:
+def late_part(graph: Graph, mask: int, ordered: ComponentOrder) -> Part | None:
     """Return the subgraph that holds all shortest cycles with a real-time edge, or None if there are none."""
     returns = zeros(largest(graph.invoke, 0) + 3)
     if not _mark_returns(graph, ordered, returns):
@@ -104,7 +104,7 @@ def late_part(graph: Graph, mask: int, ordered: Order) -> Part | None:
 
 
 @kernel
-def _mark_returns(graph: Graph, ordered: Order, returns: Column) -> bool:
+def _mark_returns(graph: Graph, ordered: ComponentOrder, returns: Column) -> bool:
     """Mark the return of each node that has an ancestor invoked after it."""
     found = False
     for node in range(len(graph.invoke)):

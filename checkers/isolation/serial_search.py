@@ -20,7 +20,7 @@ from splitbrain.histories.columns import plain
 
 from . import levels
 from .dependency_graph import FOREVER
-from .disjoint_spans import Contradiction, Span, order_nodes
+from .disjoint_spans import Contradiction, OrderedSpan, order_nodes
 from .sources import INITIAL, session_edges, sessions
 
 if TYPE_CHECKING:
@@ -135,7 +135,7 @@ class _Problem:
                 self.edges.append((reader, owner[following]))
         return last_readers
 
-    def _chains(self, last_readers: dict[tuple[int, int], list[int]]) -> list[list[Span]]:
+    def _chains(self, last_readers: dict[tuple[int, int], list[int]]) -> list[list[OrderedSpan]]:
         """Return the spans of each register's chains, and put the chain of its initial value before them."""
         chains, owner, key = self._registers.chains, self._owner, self._registers.reads.key
 
@@ -151,10 +151,10 @@ class _Problem:
                 self.edges += [(reader, read) for reader in readers]
             return (read, writer) if self._snapshot else (read,)
 
-        spans: dict[int, list[Span]] = defaultdict(list)
+        spans: dict[int, list[OrderedSpan]] = defaultdict(list)
         for write in plain(self._registers.starts):
             begins = (owner[write], owner[write] + self._snapshot) if self._snapshot else (owner[write],)
-            spans[key[write]].append(Span(begins, ends(key[write], write)))
+            spans[key[write]].append(OrderedSpan(begins, ends(key[write], write)))
         for register, later in spans.items():
             first = ends(register, chains.initial[register])
             self.edges += [edge for span in later for edge in zip(first, span.begins, strict=True)]

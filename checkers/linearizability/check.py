@@ -384,11 +384,11 @@ def _invalid(
 ) -> CheckResult:
     """Turn witnesses into violations, and the first one into the certificate."""
     from .certificates import of_witness  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.evidence import Evidence  # noqa: PLC0415 - as above
+    from .explain.evidence import WitnessEvidence  # noqa: PLC0415 - as above
 
     history, violations, invalid_keys = question.history, [], len(refuted)
     for witness, key in zip(witnesses, refuted, strict=False):
-        evidence = Evidence(history, question.model, witness, key_named=question.keyed)
+        evidence = WitnessEvidence(history, question.model, witness, key_named=question.keyed)
         nearby = evidence.nearby_writes(key.calls, kinds)
         cited = {"cited_operations": nearby} if nearby else {}
         violations.append(Violation(KIND, evidence.summary(), evidence.to_json() | cited))

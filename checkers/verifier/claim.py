@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 from .answer import RejectedError
 from .fields import word
 from .models import MODELS, State
-from .models.steps import Request, Transition, identity, show, show_name
+from .models.steps import ModelRequest, Transition, identity, show, show_name
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping, Sequence
@@ -95,7 +95,7 @@ class Claim:
                 f" {operation.invoke}."
             )
         steps = data_type.translate(
-            Request(
+            ModelRequest(
                 model=self.model,
                 position=operation.invoke,
                 f=operation.f,

@@ -27,7 +27,7 @@ from .linearizations import verify_linearizations
 from .liveness import verify_progress, verify_stall
 from .models.steps import show
 from .promises.check import verify_broken, verify_kept
-from .promises.rule import Evidence
+from .promises.rule import RunEvidence
 from .raft_notes import verify_held, verify_violation
 from .refutations import verify_refutation
 from .shortfalls import verify_shortfall
@@ -95,7 +95,7 @@ def verify(certificate: Mapping[str, Any], history: History, budget: Budget | No
     def check(budget: Budget) -> Verification:
         kind = _kind(certificate, budget)
         if kind in OF_RUNS:
-            return OF_RUNS[kind](certificate, Evidence({}, list(history)), budget)
+            return OF_RUNS[kind](certificate, RunEvidence({}, list(history)), budget)
         if kind not in OF_HISTORIES:
             raise RejectedError(
                 f"A certificate of kind {kind} is checked against the notes of a run, not against a history."
@@ -123,7 +123,7 @@ def verify_notes(
     def check(budget: Budget) -> Verification:
         kind = _kind(certificate, budget)
         if kind in OF_RUNS:
-            return OF_RUNS[kind](certificate, Evidence(notes, operations, epoch, margins or {}), budget)
+            return OF_RUNS[kind](certificate, RunEvidence(notes, operations, epoch, margins or {}), budget)
         if kind not in OF_NOTES:
             raise RejectedError(
                 f"A certificate of kind {kind} is checked against a history, not against the notes of a run."

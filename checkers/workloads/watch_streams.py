@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 WRITES = ("put", "delete")
 
 
-class Event(NamedTuple):
+class WatchEvent(NamedTuple):
     """A change at a revision. `source` is the write that was acknowledged, or the poll that delivered it."""
 
     revision: int
@@ -58,7 +58,7 @@ class Stream:
     """
 
     opened: Operation | None
-    events: list[Event] = field(default_factory=list)
+    events: list[WatchEvent] = field(default_factory=list)
     after_loss: set[int] = field(default_factory=set)
     ended: Operation | None = None
 
@@ -91,9 +91,9 @@ class Stream:
         return [operation for operation in (self.opened, *polls) if operation is not None]
 
 
-def written(write: Operation) -> Event:
+def written(write: Operation) -> WatchEvent:
     """Return the change that a write asked for, at the revision that it got, if any."""
-    return Event(write.result, write.key, write.value if write.f == "put" else None, write)
+    return WatchEvent(write.result, write.key, write.value if write.f == "put" else None, write)
 
 
 def read_streams(subject: Subject) -> list[Stream]:
@@ -117,14 +117,14 @@ def read_streams(subject: Subject) -> list[Stream]:
             if isinstance(operation.result, list):
                 subject.budget.charge(len(operation.result))
                 current[process].events += [
-                    Event(at, key, new, operation) for at, key, new in operation.result
+                    WatchEvent(at, key, new, operation) for at, key, new in operation.result
                 ]
             else:
                 current.pop(process).ended = operation
     return streams
 
 
-def shown_together(previous: Event | None, event: Event) -> list[Operation]:
+def shown_together(previous: WatchEvent | None, event: WatchEvent) -> list[Operation]:
     """Return the one or two polls that delivered two consecutive events, with only these events."""
     if previous is not None and previous.source is event.source:
         return [replace(event.source, result=[*previous.shown.result, *event.shown.result])]

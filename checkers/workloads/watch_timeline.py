@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..values import freeze, show
 from .report import Anomaly, Subject, end_of, named
-from .watch_streams import WRITES, Event, Stream, written
+from .watch_streams import WRITES, Stream, WatchEvent, written
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
@@ -40,7 +40,7 @@ class _Floor(NamedTuple):
 class Timeline:
     """The changes by revision, each with the write that made it. `unwritten` are those without one."""
 
-    def __init__(self, subject: Subject, streams: Sequence[Stream], known: Iterable[Event]) -> None:
+    def __init__(self, subject: Subject, streams: Sequence[Stream], known: Iterable[WatchEvent]) -> None:
         self._operations, self._streams = subject.operations, streams
         attempts: dict[Hashable, list[Operation]] = defaultdict(list)
         self._unused: dict[Hashable, list[Operation]] = defaultdict(list)
@@ -48,9 +48,9 @@ class Timeline:
         for write in reversed([operation for operation in subject.operations if operation.f in WRITES]):
             attempts[written(write).change].append(write)
             self._unused[written(write).change] += [write] * (write.status == "info")
-        self.changes: list[Event] = []
+        self.changes: list[WatchEvent] = []
         self.unwritten: list[Anomaly] = []
-        self._made: dict[int, Event] = {}
+        self._made: dict[int, WatchEvent] = {}
         for event in sorted(known, key=_revision):
             unused = self._unused[event.change]
             if event.source.f in WRITES:
@@ -61,11 +61,11 @@ class Timeline:
                 self.unwritten.append(_unwritten(event, attempts[event.change]))
                 continue  # other watches are right not to deliver it
             self.changes.append(event)
-        self._of_key: dict[Hashable, list[Event]] = defaultdict(list)
+        self._of_key: dict[Hashable, list[WatchEvent]] = defaultdict(list)
         for change in self.changes:
             self._of_key[freeze(change.key)].append(change)
 
-    def judge(self, followed_by: Callable[[Stream], Sequence[Event]]) -> tuple[list[Anomaly], str]:
+    def judge(self, followed_by: Callable[[Stream], Sequence[WatchEvent]]) -> tuple[list[Anomaly], str]:
         """Return the first contradiction, or else a doubt if only an unseen delete could explain one."""
         proofs = self._proofs(followed_by)
         anomaly = self._contradiction(proofs, ())
@@ -77,7 +77,7 @@ class Timeline:
             return [certain], ""
         return [], f"{anomaly.sentence}, unless a delete that timed out took effect where no watch saw it"
 
-    def _proofs(self, followed_by: Callable[[Stream], Sequence[Event]]) -> dict[int, _Floor]:
+    def _proofs(self, followed_by: Callable[[Stream], Sequence[WatchEvent]]) -> dict[int, _Floor]:
         """Return, by the index of an operation, the revision that its answer proves by itself."""
         proofs = [
             _Floor(change.revision, change.source, f"had got revision {change.revision}")
@@ -131,7 +131,7 @@ class Timeline:
         return None
 
 
-def _revision(event: Event) -> int:
+def _revision(event: WatchEvent) -> int:
     return event.revision
 
 
@@ -139,14 +139,14 @@ def _found_nothing(operation: Operation) -> bool:
     return operation.f == "delete" and operation.status == "ok" and operation.result is None
 
 
-def _too_late(write: Operation, made: Event, floor: _Floor) -> Anomaly:
+def _too_late(write: Operation, made: WatchEvent, floor: _Floor) -> Anomaly:
     got = "got" if made.source is write else f"timed out, and according to {named(made.source)} got"
     sentence = f"{named(write)} {got} revision {made.revision}, but began after {named(floor.by)} {floor.how}"
     name = "missed-event" if floor.by.f == "watch" else "nonmonotonic-revision"
     return Anomaly(name, sentence, write, [floor.by, write, made.shown])
 
 
-def _lost(delete: Operation, put: Event, floor: _Floor) -> Anomaly:
+def _lost(delete: Operation, put: WatchEvent, floor: _Floor) -> Anomaly:
     sentence = (
         f"{named(delete)} found nothing, although {named(floor.by)} {floor.how} and nothing deleted"
         f" {put.text} at revision {put.revision}"
@@ -154,7 +154,7 @@ def _lost(delete: Operation, put: Event, floor: _Floor) -> Anomaly:
     return Anomaly("lost-write", sentence, delete, [put.shown, floor.by, delete])
 
 
-def _unwritten(event: Event, attempts: Sequence[Operation]) -> Anomaly:
+def _unwritten(event: WatchEvent, attempts: Sequence[Operation]) -> Anomaly:
     only, why = attempts[0] if len(attempts) == 1 else None, "which no write explains"
     if only is not None and only.status == "fail":
         why = f"although {named(only)} failed"

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 
 from ..values import freeze, show
 from .report import Anomaly, Report, Subject, counted, end_of, named, some_of
-from .watch_streams import WRITES, Event, Stream, read_streams, shown_together, written
+from .watch_streams import WRITES, Stream, WatchEvent, read_streams, shown_together, written
 from .watch_timeline import Timeline
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def check_watches(subject: Subject) -> Report:
     streams = read_streams(subject)
     events = (event for stream in streams for event in stream.events)
     delivered = sorted(events, key=lambda event: end_of(event.source))
-    known: dict[Hashable, Event] = {}
+    known: dict[Hashable, WatchEvent] = {}
     anomalies = list(_conflicts([*acknowledged, *delivered], known))
     timeline = Timeline(subject, streams, known.values())
     anomalies += timeline.unwritten
@@ -62,11 +62,11 @@ def check_watches(subject: Subject) -> Report:
 class _Followed:
     """The known changes that each watch follows, by revision. Most watches share one list."""
 
-    def __init__(self, changes: Sequence[Event]) -> None:
+    def __init__(self, changes: Sequence[WatchEvent]) -> None:
         self._changes = changes
-        self._by_key: dict[Hashable, list[Event]] = {}
+        self._by_key: dict[Hashable, list[WatchEvent]] = {}
 
-    def by(self, stream: Stream) -> Sequence[Event]:
+    def by(self, stream: Stream) -> Sequence[WatchEvent]:
         if stream.opened is None:
             return ()  # nothing says which keys it follows
         key = freeze(stream.opened.key)
@@ -75,7 +75,9 @@ class _Followed:
         return self._by_key[key]
 
 
-def _untested(streams: Sequence[Stream], acknowledged: Sequence[Event], changes: Sequence[Event]) -> str:
+def _untested(
+    streams: Sequence[Stream], acknowledged: Sequence[WatchEvent], changes: Sequence[WatchEvent]
+) -> str:
     """Return why a history without anomalies may still hide one, or ""."""
     if not any(stream.events for stream in streams):
         return "no watch delivered an event, so nothing was tested"
@@ -101,7 +103,7 @@ def _untested(streams: Sequence[Stream], acknowledged: Sequence[Event], changes:
     return ""
 
 
-def _conflicts(events: Sequence[Event], known: dict[Hashable, Event]) -> Iterator[Anomaly]:
+def _conflicts(events: Sequence[WatchEvent], known: dict[Hashable, WatchEvent]) -> Iterator[Anomaly]:
     """Enter the first report of each key's change at a revision into `known`, and yield contradictions."""
     reported = set()
     for event in events:
@@ -148,7 +150,7 @@ def _disorder(stream: Stream) -> Anomaly | None:
     return None
 
 
-def _gap(stream: Stream, followed: Sequence[Event]) -> Anomaly | None:
+def _gap(stream: Stream, followed: Sequence[WatchEvent]) -> Anomaly | None:
     """Return the first event of an ordered stream before which a known change is missing."""
     delivered = {event.slot for event in stream.events}
     position, previous = stream.start, None
@@ -163,11 +165,13 @@ def _gap(stream: Stream, followed: Sequence[Event]) -> Anomaly | None:
     return None
 
 
-def _revision(event: Event) -> int:
+def _revision(event: WatchEvent) -> int:
     return event.revision
 
 
-def _missed(stream: Stream, missed: Sequence[Event], previous: Event | None, event: Event) -> Anomaly:
+def _missed(
+    stream: Stream, missed: Sequence[WatchEvent], previous: WatchEvent | None, event: WatchEvent
+) -> Anomaly:
     first, revisions = missed[0], [change.revision for change in missed]
     went = "began with revision" if previous is None else f"went from revision {previous.revision} to"
     which = f"revision {first.revision}:" if len(missed) == 1 else f"{some_of(revisions)}. The first is"

@@ -39,7 +39,7 @@ SESSIONS = count(1)
 """Makes session names unique."""
 
 
-class Attempt(NamedTuple):
+class HostileAttempt(NamedTuple):
     """The data to write on one connection to one of a node's ports."""
 
     port: Literal["client", "peer"]
@@ -97,7 +97,7 @@ class HostileClient:
 
 def attempts(
     secret: str, node: str, nodes: Sequence[str], bodies: Sequence[Mapping[str, Any]]
-) -> Iterator[Attempt]:
+) -> Iterator[HostileAttempt]:
     """Yield attempts endlessly. Each session sends `bodies` twice."""
     peer = next((name for name in nodes if name != node), node)
     forged = _line({"src": peer, "dest": node, "body": bodies[0]})
@@ -110,20 +110,22 @@ def attempts(
             return b"".join(_line({"src": me, "dest": node, "body": body}) for body in each)
 
         flood = ({"type": "no-such-thing", "msg_id": msg_id} for msg_id in range(FLOOD_REQUESTS))
-        yield Attempt("client", hello + said(*bodies, *bodies))
-        yield Attempt("client", b"GET / HTTP/1.1\r\n\r\n")
-        yield Attempt("client", b"")  # half open: no hello
-        yield Attempt("client", _hello("guess", me))
-        yield Attempt("client", _hello(token, CLIENT) + said(*bodies))
-        yield Attempt("client", _hello(token, peer) + forged)
-        yield Attempt("peer", _hello(token, peer) + forged)
-        yield Attempt("peer", hello + forged)
-        yield Attempt("client", hello + forged)
-        yield Attempt("client", hello + said(*bodies)[:-20])  # the last line is never ended
-        yield Attempt("client", hello + b"[" * 2 * MAX_NESTING_DEPTH + b"]" * 2 * MAX_NESTING_DEPTH + b"\n")
-        yield Attempt("client", hello + said({"type": "\ud800", "msg_id": 1}))  # a lone surrogate
-        yield Attempt("client", hello + said(*flood))
-        yield Attempt("client", hello + b"x" * (MAX_LINE_BYTES + 1))
+        yield HostileAttempt("client", hello + said(*bodies, *bodies))
+        yield HostileAttempt("client", b"GET / HTTP/1.1\r\n\r\n")
+        yield HostileAttempt("client", b"")  # half open: no hello
+        yield HostileAttempt("client", _hello("guess", me))
+        yield HostileAttempt("client", _hello(token, CLIENT) + said(*bodies))
+        yield HostileAttempt("client", _hello(token, peer) + forged)
+        yield HostileAttempt("peer", _hello(token, peer) + forged)
+        yield HostileAttempt("peer", hello + forged)
+        yield HostileAttempt("client", hello + forged)
+        yield HostileAttempt("client", hello + said(*bodies)[:-20])  # the last line is never ended
+        yield HostileAttempt(
+            "client", hello + b"[" * 2 * MAX_NESTING_DEPTH + b"]" * 2 * MAX_NESTING_DEPTH + b"\n"
+        )
+        yield HostileAttempt("client", hello + said({"type": "\ud800", "msg_id": 1}))  # a lone surrogate
+        yield HostileAttempt("client", hello + said(*flood))
+        yield HostileAttempt("client", hello + b"x" * (MAX_LINE_BYTES + 1))
 
 
 def _hello(token: str, src: str) -> bytes:

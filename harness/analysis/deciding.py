@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .options import CheckOptions
 
 
-class Case(NamedTuple):
+class HistoryToDecide(NamedTuple):
     """A history with everything that its verdict depends on."""
 
     history: History
@@ -38,7 +38,7 @@ class Case(NamedTuple):
     initial: InitialState | None = None
     """Overrides the initial state in the options."""
 
-    def at_level(self, consistency: str) -> Case:
+    def at_level(self, consistency: str) -> HistoryToDecide:
         return self._replace(options=replace(self.options, consistency=consistency))
 
 
@@ -106,7 +106,7 @@ def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: 
     ) from mismatch
 
 
-def decide(case: Case) -> CheckResult:
+def decide(case: HistoryToDecide) -> CheckResult:
     """Run the checker of the model.
 
     Raises:

@@ -18,7 +18,7 @@ from splitbrain.histories.errors import TIED, MemoryLimitError, StatedInitial
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
 from ..verdict import Verdict, conclude, failed
-from .deciding import Case, answering_for, choose_model, decide
+from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
 from .interpretations.engine import reconsider
 from .loading import HistorySource, load, path_of, with_remembered
@@ -147,7 +147,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
     converted, history, stated = history, history_for(model, history), options
-    case, defaults = Case(history, model, options, budget), list[str]()
+    case, defaults = HistoryToDecide(history, model, options, budget), list[str]()
     if not of_run:
         case, defaults = _with_defaults(case)
     history, options = case.history, case.options
@@ -190,13 +190,13 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
     )
 
 
-def case_of(history: History, options: CheckOptions, budget: Budget) -> Case:
+def case_of(history: History, options: CheckOptions, budget: Budget) -> HistoryToDecide:
     """Return another reading of a history with the model and the defaults that it would get."""
     _, model = choose_model(history, options, budget)
-    return _with_defaults(Case(history_for(model, history), model, options, budget))[0]
+    return _with_defaults(HistoryToDecide(history_for(model, history), model, options, budget))[0]
 
 
-def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
+def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
     history, model = case.history, case.model
     result, said = decide(case), list[str]()
@@ -215,7 +215,7 @@ def _decided(case: Case, remarks: list[str], *, of_run: bool) -> CheckResult:
     return _completed(result, case.options)
 
 
-def _with_defaults(case: Case) -> tuple[Case, list[str]]:
+def _with_defaults(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
     """Fill in the options that the file clearly implies, with a remark for each."""
     history, options = case.history, case.options
     stated = next((each for each in history.notes if isinstance(each, StatedInitial)), None)

@@ -25,12 +25,12 @@ from .options import Initial
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .deciding import Case
+    from .deciding import HistoryToDecide
 
 WORST_FIRST = (False, "unknown", True)
 
 
-def check_claims(case: Case, check: Callable[[Case], CheckResult]) -> list[CheckResult]:
+def check_claims(case: HistoryToDecide, check: Callable[[HistoryToDecide], CheckResult]) -> list[CheckResult]:
     """Run `check` on everything that the history's store names. The worst result comes first."""
     tested, options = case.history.tested, case.options
     assert tested is not None
@@ -48,7 +48,7 @@ def check_claims(case: Case, check: Callable[[Case], CheckResult]) -> list[Check
     return sorted(results, key=lambda result: WORST_FIRST.index(result.valid))
 
 
-def _assuming(case: Case, assumed_by_store: tuple[str, ...]) -> Case:
+def _assuming(case: HistoryToDecide, assumed_by_store: tuple[str, ...]) -> HistoryToDecide:
     """Return the case with the store's assumptions added to the caller's."""
     assumptions = list(assumed_by_store)
     if case.options.assume:
@@ -57,14 +57,18 @@ def _assuming(case: Case, assumed_by_store: tuple[str, ...]) -> Case:
     return case._replace(options=replace(case.options, assume=",".join(each_once)))
 
 
-def _check_total(case: Case, total: float, check: Callable[[Case], CheckResult]) -> CheckResult:
+def _check_total(
+    case: HistoryToDecide, total: float, check: Callable[[HistoryToDecide], CheckResult]
+) -> CheckResult:
     """Check that every read adds up to the total. A bank alone would accept any opening balances."""
     options = replace(case.options, initial_values=(Initial(None, total),), consistency=None)
     result = check(case._replace(model=BankTotal(), options=options))
     return replace(result, checker=BankTotal.name)
 
 
-def _check_level(case: Case, name: str, check: Callable[[Case], CheckResult]) -> CheckResult:
+def _check_level(
+    case: HistoryToDecide, name: str, check: Callable[[HistoryToDecide], CheckResult]
+) -> CheckResult:
     """Check one level. If we don't have it, that is no mistake of the caller's, so the result is unknown."""
     try:
         return check(case.at_level(name))

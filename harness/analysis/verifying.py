@@ -112,7 +112,7 @@ def _against_time(
     """
     if not needs_time_order(history):
         return found
-    from .deciding import Case, choose_model, decide  # noqa: PLC0415  only for such files
+    from .deciding import HistoryToDecide, choose_model, decide  # noqa: PLC0415  only for such files
     from .interpretations.hidden_violations import by_time_stamps  # noqa: PLC0415  as above
 
     initial = [Initial(None, proof["initial"])] if "initial" in proof else []
@@ -122,7 +122,7 @@ def _against_time(
     }
     keyed = of_certificate({"keyed": proof.get("keyed")})
     options = replace(keyed, model=proof["model"], initial_values=tuple(initial), **assumed)
-    case = Case(history, choose_model(history, options, budget)[1], options, budget)
+    case = HistoryToDecide(history, choose_model(history, options, budget)[1], options, budget)
     try:
         timed = decide(by_time_stamps(case))
     except HistoryError:  # the time stamps contradict themselves

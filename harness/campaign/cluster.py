@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
     from distributed import Client, Future
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
     from .plan import Test
     from .runs import Runs
 
@@ -66,7 +66,7 @@ class ClusterLostError(Exception):
     """The scheduler or the last worker was lost, and did not come back in time."""
 
 
-class Cluster:
+class DaskCluster:
     """Executes runs on a cluster, and is used as `ThisMachine` is."""
 
     def __init__(
@@ -104,11 +104,11 @@ class Cluster:
             )
         self.cores, self.machines = len(workers), len(_one_a_host(workers))
 
-    def simulated(self, numbers: Iterable[int]) -> Iterator[Run]:
+    def simulated(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield simulated runs as they end. Raises ClusterLostError."""
         return self._carry_out(numbers, list, RUNS_PER_BATCH)
 
-    def real(self, numbers: Iterable[int]) -> Iterator[Run]:
+    def real(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield real runs as they end. Raises ClusterLostError."""
         return self._carry_out(numbers, _one_a_host, 1)
 
@@ -161,7 +161,7 @@ class Cluster:
 
     def _carry_out(
         self, numbers: Iterable[int], choose: Callable[[list[str]], list[str]], most: int
-    ) -> Iterator[Run]:
+    ) -> Iterator[RunResult]:
         rest, again = iter(numbers), deque[int]()
         lost: Counter[int] = Counter()
         busy: dict[str, _Task] = {}
@@ -189,7 +189,7 @@ class Cluster:
                         why = f"{MAX_LOST_WORKERS} workers in turn were lost during this run."
                         yield self._runs.begun(number, why)
 
-    def _unpack(self, done: Done) -> Run:
+    def _unpack(self, done: Done) -> RunResult:
         """Return the run, after extracting its directory on this machine if it is kept."""
         if not done.files:
             return done.run
@@ -273,7 +273,7 @@ def _wait_for_any(tasks: Collection[_Task]) -> None:
 class Done(NamedTuple):
     """A finished run. `where` is the path of its directory within the zipped files."""
 
-    run: Run
+    run: RunResult
     files: bytes
 
 
@@ -307,7 +307,7 @@ def _carried_out(runs: Runs, number: int) -> Done:
         return Done(runs.begun(number, f"{type(error).__name__}: {error}"), b"")
 
 
-def _packed(run: Run, work: Path) -> Done:
+def _packed(run: RunResult, work: Path) -> Done:
     if run.where is None:
         return Done(run, b"")
     place = Path(run.where).relative_to(work)

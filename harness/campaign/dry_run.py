@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from .execute import Campaign
-    from .plan import Plan, Test
+    from .plan import CampaignPlan, Test
 
 
 def outline_of(campaign: Campaign) -> dict[str, Any]:
@@ -41,7 +41,7 @@ def _described(test: Test) -> dict[str, Any]:
     return {"system": registry.find("systems", test.system).value.name, **fields}
 
 
-def _warnings(plan: Plan, tests: Sequence[Test]) -> Iterator[str]:
+def _warnings(plan: CampaignPlan, tests: Sequence[Test]) -> Iterator[str]:
     """Warn of a budget that may leave a test without a run, which makes the campaign inconclusive."""
     count = sum(not test.canary for test in tests)
     if plan.runs is not None and plan.runs < count:

@@ -20,11 +20,11 @@ from ..store.directory import RunDirectory
 from ..store.index import Index, Query
 from ..support.typed_json import load_text
 from .changes import commits_since_campaign, keep_changes
-from .cluster import RECONNECT_SECONDS, Cluster, ClusterLostError
-from .journal import CAMPAIGNS, Journal, read_runs
+from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
+from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .outages import HOST_WAIT_SECONDS, HostLostError, Outages
-from .plan import Plan, Test, read_plan
+from .plan import CampaignPlan, Test, read_plan
 from .record import Record, has_ended, last_campaign_of, path_from_store, read_record, write_record
 from .retests import Tried, due_retests, replay_finding
 from .runs import Runs
@@ -34,7 +34,7 @@ from .this_machine import ThisMachine
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
 
 MAX_RUNS_KEPT_PER_FINDING = 100
 """Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""
@@ -52,7 +52,7 @@ class Campaign(NamedTuple):
     folder: Path
     store: Path
     record: Record
-    plan: Plan
+    plan: CampaignPlan
     tests: tuple[Test, ...]
     goes_on: bool
     remark: str = ""
@@ -113,7 +113,7 @@ def conduct(
     *,
     jobs: int,
     cluster: str | None = None,
-    progress: Callable[[Schedule, Run | None], object],
+    progress: Callable[[Schedule, RunResult | None], object],
     cluster_wait: float = RECONNECT_SECONDS,
     host_wait: float = HOST_WAIT_SECONDS,
     tell: Callable[[str], object] = lambda _: None,
@@ -137,14 +137,14 @@ def conduct(
     """
     record, folder = campaign.record, campaign.folder
     runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK)
-    with Journal(folder) as journal:
+    with CampaignJournal(folder) as journal:
         if not campaign.goes_on:
             _begin(campaign)
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
         outages = Outages(folder, host_wait, tell)
         with closing(
-            Cluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
+            DaskCluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
         ) as machines:
             schedule = _schedule(campaign, machines)
             try:
@@ -171,7 +171,7 @@ def _begin(campaign: Campaign) -> None:
     keep_changes({test.system for test in campaign.tests if not test.canary}, folder, before)
 
 
-def _schedule(campaign: Campaign, machines: Cluster | ThisMachine) -> Schedule:
+def _schedule(campaign: Campaign, machines: DaskCluster | ThisMachine) -> Schedule:
     schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
     for run in read_runs(campaign.folder):
         schedule.over(run, before=True)
@@ -196,10 +196,10 @@ def _replay_findings(campaign: Campaign, outages: Outages, tell: Callable[[str],
 def _carry_out(
     campaign: Campaign,
     schedule: Schedule,
-    machines: Cluster | ThisMachine,
-    journal: Journal,
+    machines: DaskCluster | ThisMachine,
+    journal: CampaignJournal,
     outages: Outages,
-) -> Iterator[Run]:
+) -> Iterator[RunResult]:
     """Make the remaining runs, and yield each once it is on record."""
     kept = _kept_on_earlier_nights(campaign.store)
     kept.update(finding for run in read_runs(campaign.folder) for finding in run.findings)
@@ -229,8 +229,8 @@ def _kept_on_earlier_nights(store: Path) -> Counter[str]:
 
 
 def keep(
-    campaign: Campaign, run: Run, *, often: bool, record: Callable[[Run], object] = lambda _: None
-) -> Run:
+    campaign: Campaign, run: RunResult, *, often: bool, record: Callable[[RunResult], object] = lambda _: None
+) -> RunResult:
     """Move the directory of a finished run into the store, or delete it if its finding is seen `often`.
 
     `record` gets the result before that, so that a kill can't leave a failure that is on no record.

@@ -2,7 +2,7 @@
 
 STORE/campaigns/NAME/
     campaign.json   the plan and the choices fixed at the start (`record.py`)
-    runs.jsonl      one `Run` a line, appended when the run ends (`journal_file.py`)
+    runs.jsonl      one `RunResult` a line, appended when the run ends (`journal_file.py`)
     summary.txt, summary.json, junit.xml, report.html   the results
     sources/, changes/   the systems' code, and what has changed in it since the night before (`changes.py`)
     outages.json    when hosts were away (`outages.py`)
@@ -17,7 +17,7 @@ import msgspec
 
 from ..compat.versions import version_of
 from ..errors import UsageError
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from ..support.typed_json import from_json, replace_file
 from .journal_file import JournalFile, read_lines
 
@@ -31,21 +31,21 @@ CAMPAIGNS = "campaigns"
 COUNTED_BY = ("system", "backend", "faults", "bugs", "verdict", "findings", "where", "revision")
 
 
-class Journal(JournalFile):
+class CampaignJournal(JournalFile):
     """The journal of the campaign in a folder."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder / RUNS, "version", VERSION)
         self._first: dict[int, int] = {}
 
-    def append(self, run: Run) -> None:
+    def append(self, run: RunResult) -> None:
         """Record a finished run. Raises UndecidedError if the disk is full."""
         new = tuple(each for each in run.states if run.number <= self._first.get(each, run.number))
         self._first.update(dict.fromkeys(new, run.number))
         self.write(msgspec.structs.replace(run, states=new))
 
 
-def read_runs(folder: Path) -> Iterator[Run]:
+def read_runs(folder: Path) -> Iterator[RunResult]:
     """Yield the runs of a campaign in the order in which they ended.
 
     Raises:
@@ -53,7 +53,7 @@ def read_runs(folder: Path) -> Iterator[Run]:
     """
     for place, document in read_lines(folder / RUNS):
         version_of(document, VERSION, place)
-        run = from_json(Run, document, f"{place} is damaged")
+        run = from_json(RunResult, document, f"{place} is damaged")
         if run.number < 0:
             raise UsageError(f"{place} is damaged: it has no `number`.")
         yield run
@@ -67,11 +67,11 @@ def fold_journal(folder: Path, *, dry_run: bool = False) -> int:
     Raises:
         UsageError: the journal is damaged, or can't be written.
     """
-    alike: dict[tuple[object, ...], Run] = {}
+    alike: dict[tuple[object, ...], RunResult] = {}
     for run in read_runs(folder):
         fields = {name: getattr(run, name) for name in COUNTED_BY}
         first = alike.get(key := tuple(fields.values()))
-        alike[key] = Run(
+        alike[key] = RunResult(
             **fields,
             number=run.number,
             started=first.started if first else run.started,

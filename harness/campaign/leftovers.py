@@ -19,9 +19,9 @@ from ..findings.nights import Night, read_nights, record_nights
 from ..runner.unfinished import await_runs, runs_in, verdict_to_keep
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory, move_run
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from ..support.typed_json import load_json
-from .journal import Journal, read_runs
+from .journal import CampaignJournal, read_runs
 from .record import SUMMARY, has_ended, read_record
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 WORK = "work"
 
 
-def place_of(campaign: Path, run: Run) -> str:
+def place_of(campaign: Path, run: RunResult) -> str:
     """Return where in the store a campaign keeps a run."""
     return f"{run.system}/{campaign.name}-{run.number}-seed-{run.seed}"
 
@@ -41,7 +41,7 @@ def move_to(directory: RunDirectory, store: Path, where: str) -> None:
     move_run(directory, store, where.partition("/")[2])
 
 
-def rescue(campaign: Path, store: Path, journal: Journal) -> None:
+def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
     """Check the runs that were in progress, keep those that failed, and remove the others.
 
     Simulated runs repeat exactly, and those with a seeded bug are expected to fail. Both are made again.
@@ -66,7 +66,7 @@ def rescue(campaign: Path, store: Path, journal: Journal) -> None:
         elif (run and run.findings) or is_simulated(record.spec.on) or record.spec.bugs:
             continue
         elif verdict := verdict_to_keep(directory):
-            begun = Run(
+            begun = RunResult(
                 system=directory.path.parent.name,
                 backend=record.spec.on,
                 workload=record.spec.workload,
@@ -87,7 +87,7 @@ def rescue(campaign: Path, store: Path, journal: Journal) -> None:
     shutil.rmtree(work, ignore_errors=True)
 
 
-def _with_findings(run: Run, verdict: Mapping[str, Any]) -> Run:
+def _with_findings(run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
     found = fingerprints(run.system, verdict.get("violations", ()))
     return run.with_verdict(verdict, *(each.id for each in found))
 
@@ -100,7 +100,7 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     """
     if has_ended(earlier, read_record(earlier)):
         return
-    with Journal(earlier) as journal:
+    with CampaignJournal(earlier) as journal:
         rescue(earlier, store, journal)
     summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
     failing = [each for each in summary.get("findings", ()) if each.get("wanting")]
@@ -117,7 +117,7 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     record_nights(store, [night for name, night in nights.items() if name not in told])
 
 
-def _nights(run: Run, campaign: Path, started: str, reason: str) -> Iterator[Night]:
+def _nights(run: RunResult, campaign: Path, started: str, reason: str) -> Iterator[Night]:
     for finding in run.findings:
         yield Night(
             finding=finding,

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
     from pathlib import Path
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
 
 OUTAGES = "outages.json"
 HOST_WAIT_SECONDS = 300.0
@@ -65,7 +65,7 @@ class Outages:
         self._waiting_since: dict[str, float] = {}
         self._losses: Counter[int] = Counter()
 
-    def spoiled(self, run: Run, hosts: Collection[str]) -> bool:
+    def spoiled(self, run: RunResult, hosts: Collection[str]) -> bool:
         """Return whether a run on some hosts has to be made again. If so, pause first.
 
         Raises:

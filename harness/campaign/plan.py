@@ -138,7 +138,7 @@ class Canary(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     on: str = SIM
 
 
-class Plan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
+class CampaignPlan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
     """A plan as it is written."""
 
     hours: More | None = None
@@ -225,7 +225,7 @@ SIMULATED_TRIES, REAL_TRIES = 100, 5
 """Number of runs within which a canary must be detected."""
 
 
-def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
+def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
     """Return a plan and its tests, canaries last.
 
     Raises:
@@ -237,7 +237,7 @@ def read_plan(path: Path) -> tuple[Plan, tuple[Test, ...]]:
     try:
         _read_durations(document)
         check_values(document, "")
-        plan = from_json(Plan, document, "")
+        plan = from_json(CampaignPlan, document, "")
     except MisfitError as error:
         raise reader.misfit(error) from error
     return plan, tuple(reader.tests(plan))
@@ -276,14 +276,14 @@ class _Reader:
             missing = "the file has no [[tests]]; add one with a `system`."
             return self.mistake(error.sentence if "tests" in self._document else missing, ())
         tables: dict[Any, type[Struct]] = {"tests": Entry, "known": Known, "canary": Canary}
-        table = tables.get(error.path[0], Plan)
+        table = tables.get(error.path[0], CampaignPlan)
         known = [each.encode_name for each in fields(table)]
         word = str(error.path[-1])
         if word == "until":
             return self.mistake("`until` must be a date, such as 2027-01-31.", error.path)
         if word in known or not error.unknown_field:
             return self.mistake(error.sentence, error.path)
-        where = "at the top of a campaign file" if table is Plan else f"in [[{error.path[0]}]]"
+        where = "at the top of a campaign file" if table is CampaignPlan else f"in [[{error.path[0]}]]"
         sentence = f"there is no `{word}` {where}{meant(word, known)}; it has {', '.join(known)}."
         return self.mistake(sentence, error.path, key=True)
 
@@ -303,7 +303,7 @@ class _Reader:
             sentence = sentence if sentence.startswith(name) else f"{name}: {sentence}"
             raise self.mistake(sentence, (*path[:2], named[0]) if named else path) from error
 
-    def _check_whole(self, plan: Plan) -> None:
+    def _check_whole(self, plan: CampaignPlan) -> None:
         """Check what needs no system to be loaded."""
         if plan.hours is None and plan.runs is None and any(each.runs is None for each in plan.tests):
             raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
@@ -323,7 +323,7 @@ class _Reader:
                 sentence = "[[known]] needs either `finding`, or both `system` and `kind`."
                 raise self.mistake(sentence, ("known", number))
 
-    def tests(self, plan: Plan) -> Iterator[Test]:
+    def tests(self, plan: CampaignPlan) -> Iterator[Test]:
         """Yield all tests of a plan, its canaries last."""
         self._check_whole(plan)
         tests: list[Test] = []

@@ -22,7 +22,7 @@ from ..search.real.space import open_space
 from ..spec.options import run_words
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory
-from ..store.run_journals import FAILED, Run
+from ..store.run_journals import FAILED, RunResult
 from ..support.server_settings import names_running_system, skip_idle_seconds
 from ..support.subcommand import Subcommand
 from .bounds import read_bound
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from .plan import Test
 
 
-def deploy_one(test: Test, run: Run, store: Path) -> Run:
+def deploy_one(test: Test, run: RunResult, store: Path) -> RunResult:
     """Carry out one run of a test and check it; the run is left in `store`."""
     options = _options(test, run.seed, store)
     spec = prepare(options).spec

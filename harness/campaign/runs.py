@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..plugins import registry
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from .real import deploy_one
 from .simulated import simulate_one
 
@@ -35,11 +35,11 @@ class Runs:
     work: Path
     """Where runs leave their directories."""
 
-    def prepare(self) -> Callable[[int], Run]:
+    def prepare(self) -> Callable[[int], RunResult]:
         """Return the function from a number to its run, once that is over."""
         return self.carry_out
 
-    def carry_out(self, number: int) -> Run:
+    def carry_out(self, number: int) -> RunResult:
         """Carry out a run. If it is kept, `where` is its directory below `work`."""
         begun, run, test = perf_counter(), self.begun(number), self.tests[number % len(self.tests)]
         self.work.mkdir(parents=True, exist_ok=True)
@@ -55,10 +55,10 @@ class Runs:
             shutil.rmtree(store, ignore_errors=True)
         return replace(run, seconds=round(perf_counter() - begun, 4))
 
-    def begun(self, number: int, reason: str = "") -> Run:
+    def begun(self, number: int, reason: str = "") -> RunResult:
         """Return a run that was not carried out, and why not."""
         test = self.tests[number % len(self.tests)]
-        return Run(
+        return RunResult(
             number=number,
             system=registry.find("systems", test.system).value.name,
             backend=test.on,

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ..store.run_journals import Run
-    from .plan import Plan, Test
+    from ..store.run_journals import RunResult
+    from .plan import CampaignPlan, Test
 
 ASSUMED_SIMULATED_SECONDS = 0.2
 """Assumed seconds of a simulated run, until one has been measured."""
@@ -83,7 +83,7 @@ class Schedule:
     """
 
     def __init__(
-        self, tests: Sequence[Test], plan: Plan, cores: int, machines: int, clock: Callable[[], float]
+        self, tests: Sequence[Test], plan: CampaignPlan, cores: int, machines: int, clock: Callable[[], float]
     ) -> None:
         self._cores, self._clock, self._begun = cores, clock, clock()
         self._most_runs = plan.runs
@@ -99,7 +99,7 @@ class Schedule:
         """Return which test a run is of."""
         return number % len(self.shares)
 
-    def over(self, run: Run, *, before: bool = False) -> None:
+    def over(self, run: RunResult, *, before: bool = False) -> None:
         """Record a finished run. `before` means that it finished before this process began."""
         share = self.shares[self.test_of(run.number)]
         share.runs += 1

@@ -14,7 +14,7 @@ from ..search.generate.cases import draw, surveyed
 from ..search.task import Task, case_of, repeats
 from ..simulation.coverage import milestones_of
 from ..simulation.stored_run import keep_case
-from ..store.run_journals import FAILED, Run
+from ..store.run_journals import FAILED, RunResult
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -37,7 +37,7 @@ JOURNALED = (
 """What a campaign's journal keeps of a simulated run."""
 
 
-def simulate_one(test: Test, run: Run, store: Path, *, check_determinism: bool) -> Run:
+def simulate_one(test: Test, run: RunResult, store: Path, *, check_determinism: bool) -> RunResult:
     """Carry out the run of a seed; one that fails is simulated once more, and left in `store`."""
     space = surveyed(test.system, test.bugs, test.limits)
     task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0)

@@ -24,7 +24,7 @@ from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
-from ..store.run_journals import FAILED, Run, share_under_faults
+from ..store.run_journals import FAILED, RunResult, share_under_faults
 from ..support.typed_json import to_json
 from ..verdict import Cause
 from .baseline import judge_bounds
@@ -60,9 +60,9 @@ class TestCounts:
         if test.shares_machine:  # real runs record no milestones
             self.search.milestones = dict.fromkeys(milestones_of(self.system), 0)
         self.outcomes: Counter[str] = Counter()
-        self.real_runs: list[Run] = []
+        self.real_runs: list[RunResult] = []
 
-    def add(self, run: Run) -> None:
+    def add(self, run: RunResult) -> None:
         """Count a run."""
         self.search.add(run)
         self.outcomes[run.verdict] += 1
@@ -124,8 +124,8 @@ def summarise(
     tallies = [TestCounts(test, campaign.record.first) for test in campaign.tests]
     coverage: dict[tuple[str, str, str, str], Counter[str]] = defaultdict(Counter)
     ran: Counter[Subject] = Counter()
-    failing: list[Run] = []
-    broken: list[Run] = []
+    failing: list[RunResult] = []
+    broken: list[RunResult] = []
     seconds = 0.0
     for run in read_runs(campaign.folder):
         tally = tallies[run.number % len(tallies)]
@@ -199,7 +199,7 @@ def summarise(
 def _conclude(
     runs: int,
     found: Sequence[CampaignFinding],
-    broken: Sequence[Run],
+    broken: Sequence[RunResult],
     doubts: Sequence[Doubt],
     bounds: Sequence[Mapping[str, Any]],
     *,

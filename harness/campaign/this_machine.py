@@ -11,7 +11,7 @@ from ..support.workers import Pool
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
     from .runs import Runs
 
 
@@ -28,12 +28,12 @@ class ThisMachine:
         """End the processes that simulate."""
         self._open.close()
 
-    def simulated(self, numbers: Iterable[int]) -> Iterator[Run]:
+    def simulated(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield simulated runs as they end."""
         for _, run in self._pool.results(numbers):
             yield run
 
-    def real(self, numbers: Iterable[int]) -> Iterator[Run]:
+    def real(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield real runs. Each has the machine to itself, since its latencies are measured."""
         for number in numbers:
             yield self._runs.carry_out(number)

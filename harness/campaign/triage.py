@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
     from pathlib import Path
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
     from .execute import Campaign
     from .plan import Known
 
@@ -89,7 +89,7 @@ class CampaignFinding:
 
 
 def what_was_found(
-    campaign: Campaign, failing: Iterable[Run], ran: Mapping[Subject, int], today: dt.date
+    campaign: Campaign, failing: Iterable[RunResult], ran: Mapping[Subject, int], today: dt.date
 ) -> tuple[list[CampaignFinding], int]:
     """Return the findings of the failing runs and of the replays, first those that need attention.
 
@@ -109,7 +109,7 @@ def what_was_found(
         known, moved = findings(index, today, without=name), moves(remarks, index)
     replayed = {moved.get(night.finding, night.finding): night for night in replays}
     in_replays = {moved.get(each, each): night for night in replays for each in night.showed}
-    groups: dict[str, list[Run]] = defaultdict(list)
+    groups: dict[str, list[RunResult]] = defaultdict(list)
     for run in failing:
         leading, *others = (moved.get(each, each) for each in map(current_id, run.findings))
         for each_id in dict.fromkeys([moved.get(run.where or "", leading), *others]):
@@ -126,7 +126,7 @@ def what_was_found(
     return found, len({run.number for runs in groups.values() for run in runs})
 
 
-def subject_of(run: Run) -> Subject:
+def subject_of(run: RunResult) -> Subject:
     """Return the system and seeded bugs of a run."""
     return run.system, run.bugs
 
@@ -164,7 +164,7 @@ def _after_night(finding: Finding, night: Night) -> Finding:
     return replace(finding, state=state, nights=(*finding.nights, night))
 
 
-def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -> CampaignFinding:
+def _found(campaign: Campaign, finding: Finding, runs: Sequence[RunResult], of: int) -> CampaignFinding:
     stored = [run for run in runs if run.where]
     kept = min(stored, key=lambda run: (run.reason != finding.sentence, run.seconds), default=None)
     where = kept.where if kept else finding.nights[-1].where
@@ -179,7 +179,7 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[Run], of: int) -
     )
 
 
-def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], today: dt.date) -> Finding:
+def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known], today: dt.date) -> Finding:
     """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
     said = _said(finding, runs, known)
     if not said or finding.state not in OPEN_STATES or finding.remark.fixed_by:
@@ -190,7 +190,7 @@ def _expected(finding: Finding, runs: Sequence[Run], known: Sequence[Known], tod
     return replace(finding, state=state, remark=Remark(known_until=until, why=why))
 
 
-def _said(finding: Finding, runs: Sequence[Run], known: Sequence[Known]) -> list[Known]:
+def _said(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
     names = {finding.id, *finding.also, *broader_ids(finding.id)}
     own = {current_id(each) for run in runs for each in run.findings}

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..campaign.schedule import Schedule
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
 
 
 @click.command()
@@ -100,7 +100,7 @@ def campaign(
     with CampaignLine() as line:
         begun, failures, before = monotonic(), 0, 0
 
-        def progress(schedule: Schedule, run: Run | None) -> None:
+        def progress(schedule: Schedule, run: RunResult | None) -> None:
             nonlocal failures, before
             before = schedule.runs if run is None else before
             failures += run is not None and bool(run.findings)

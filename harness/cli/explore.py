@@ -21,7 +21,7 @@ from ..replay.file import read_replay
 from ..report.explore import ExplorationLine, render_campaign, render_crashes
 from ..runner.prepare import find_promises, named_bugs
 from ..search.crash_points import crash_everywhere, scenario
-from ..search.explore import STARTUP_SECONDS, plan_campaign, within
+from ..search.explore import STARTUP_SECONDS, search_task, within
 from ..search.explore import explore as run_seeds
 from ..search.generate.cases import draw_case
 from ..search.generate.space import Limits, open_space
@@ -29,7 +29,7 @@ from ..search.task import SAMPLE, repeats
 from ..search.verdict import HOUR, verdict_of, verdict_of_crashes
 from ..simulation.stored_run import REPLAY, keep_case
 from ..store.directory import RunDirectory
-from ..store.run_journals import Run, record_runs
+from ..store.run_journals import RunResult, record_runs
 from ..support.workers import cores
 from ..verdict import exit_code
 from .explore_real import explore_real, usual_backend
@@ -182,7 +182,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         seconds = DEFAULT_SECONDS
     sample = 1 if options["coverage"] else SAMPLE
     with ExplorationLine() as line:
-        task = plan_campaign(
+        task = search_task(
             options["system"], options["bugs"], limits, sample=sample, seconds=seconds, progress=line.pilots
         )
     with ExplorationLine() as line:
@@ -247,7 +247,7 @@ def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> N
         (run.verdict, run.findings, run.faults) for run in campaign.failing.values() if run.seed not in kept
     )
     alike.update({("valid", (), faults): runs for faults, runs in campaign.passed.items()})
-    line = Run(system=system.name, bugs=campaign.task.bugs, started=now.isoformat(timespec="seconds"))
+    line = RunResult(system=system.name, bugs=campaign.task.bugs, started=now.isoformat(timespec="seconds"))
     line = replace(line, revision=revision_of(system))
     lines = (
         replace(line, verdict=verdict, findings=findings, faults=faults, runs=runs)

@@ -23,7 +23,7 @@ from ..plugins.allowed_code import allow
 from ..report.progress import LiveLine
 from ..report.real_search import progress_line, render_search
 from ..runner.prepare import RunOptions
-from ..search.real.search import Budget, Progress, Search
+from ..search.real.search import Budget, Progress, RealSearch
 from ..search.real.shrink_run import shrink_run
 from ..search.real.space import open_space
 from ..search.real.verdict import verdict_of
@@ -67,7 +67,7 @@ def run_options(options: Mapping[str, Any]) -> RunOptions:
     return RunOptions(**{name: options[name] for name in (*given, "workload_options")})
 
 
-def until_enough(search: Search, is_enough: Callable[[Progress], bool]) -> Progress:
+def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> Progress:
     """Run a search. SIGTERM ends it as Ctrl-C does, so that its clusters are stopped."""
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
@@ -94,7 +94,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
     budget = Budget(seconds, options["seeds"], options["jobs"])
-    search = Search(space, store, budget, options["first"], main=_warm_main())
+    search = RealSearch(space, store, budget, options["first"], main=_warm_main())
     told: set[str] = set()
     if warning := search.warning_about_time():
         click.echo(warning, err=True)

@@ -19,8 +19,8 @@ from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..report.output_files import write_text
 from ..report.progress import LiveLine
-from ..search.real.search import Budget, Search
-from ..search.real.space import Space, open_space
+from ..search.real.search import Budget, RealSearch
+from ..search.real.space import RealSpace, open_space
 from ..servers.launch import PREPARED
 from ..sweep.crash_points import DiskSteps
 from ..sweep.grid import Grid, Result, resumed
@@ -67,7 +67,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
                 return True
             return budget.seconds is not None and now.seconds > budget.seconds
 
-        progress = until_enough(Search(space, store, budget, options["first"], sweep), is_enough)
+        progress = until_enough(RealSearch(space, store, budget, options["first"], sweep), is_enough)
     verdict = {**verdict_of_sweep(space, sweep, progress), "page": str(folder / PAGE)}
     grid.save(folder / STATE)
     write_text(folder / PAGE, render_sweep_page(verdict))
@@ -87,7 +87,7 @@ def _sharing_prepared_folders() -> Iterator[None]:
             del os.environ[PREPARED]
 
 
-def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
+def _open(options: Mapping[str, Any]) -> tuple[RealSpace, Steps]:
     """Choose the steps. An application has several roles that ask each other, and a store has one."""
     system = registry.find("systems", options["system"]).value
     if not can(system, OWN_FILES) or is_simulated(options["on"] or ""):
@@ -112,7 +112,7 @@ def _open(options: Mapping[str, Any]) -> tuple[Space, Steps]:
     return space, MessageSteps(space.usual[space.workloads[0]], options["faults"], options["lease"])
 
 
-def _digest(space: Space, steps: Steps, lease: float | None) -> str:
+def _digest(space: RealSpace, steps: Steps, lease: float | None) -> str:
     """Return a digest of the options, and of the user's files that are known to take part."""
     usual = space.usual[space.workloads[0]]
     resolved = usual.resolved

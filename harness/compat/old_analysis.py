@@ -13,19 +13,19 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
 
-    from ..analysis.deciding import Case
+    from ..analysis.deciding import HistoryToDecide
 
 
-def account_for_unread(result: CheckResult, case: Case) -> tuple[CheckResult, list[str]]:
+def account_for_unread(result: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, list[str]]:
     """Return the verdict, which is unknown if it depends on something unread, and remarks that name it."""
     return try_other_readings(result, case, case.options, case_of)
 
 
-def look_again(invalid: CheckResult, case: Case) -> tuple[CheckResult, list[str]]:
+def look_again(invalid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a history that is invalid as it was read, and remarks about it."""
     return reconsider(invalid, case, false_violations.in_a_file)
 
 
-def confirm(valid: CheckResult, case: Case) -> tuple[CheckResult, History]:
+def confirm(valid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, History]:
     """Confirm or withdraw a valid verdict. Returns the result and the history that it refers to."""
     return reconsider(valid, case, hidden_violations.in_a_file)[0], case.history

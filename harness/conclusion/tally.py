@@ -12,7 +12,7 @@ from ..verdict import Cause
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
 
 OUTSIDE_THE_SYSTEM = frozenset({Cause.TESTED_TOO_LITTLE, Cause.NOT_DECIDED})
 
@@ -24,7 +24,7 @@ class Undecided(NamedTuple):
     causes: tuple[str, ...]
 
     @classmethod
-    def of(cls, run: Run) -> Self:
+    def of(cls, run: RunResult) -> Self:
         return cls(run.reason, run.causes or old_causes(run.reason))
 
     @property
@@ -48,7 +48,7 @@ class Tally:
     """The sums over some runs. Runs are told apart by their seeds."""
 
     runs: int = 0
-    findings: list[Run] = field(default_factory=list)
+    findings: list[RunResult] = field(default_factory=list)
     """The runs with a confirmed violation. The kind of the first check is the last of their `kinds`."""
     unrepeated: dict[int, str] = field(default_factory=dict)
     """The violations that did not come back, by seed."""
@@ -66,14 +66,14 @@ class Tally:
     """Why the runs were abandoned, if one did not end."""
 
     @staticmethod
-    def of(runs: Iterable[Run], *, interrupted: bool = False) -> Tally:
+    def of(runs: Iterable[RunResult], *, interrupted: bool = False) -> Tally:
         """Return the sums over these runs."""
         tally = Tally(interrupted=interrupted)
         for run in runs:
             tally.add(run)
         return tally
 
-    def add(self, run: Run) -> None:
+    def add(self, run: RunResult) -> None:
         """Count a run."""
         self.runs += 1
         self.outcomes.update(run.outcomes)

@@ -143,7 +143,7 @@ class MessageFault(Struct, frozen=True, forbid_unknown_fields=True, omit_default
         return f"{self.fault} at `{self.at}`"
 
 
-class Call(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+class TrialCall(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """An operation, as a workload's generator would yield it."""
 
     f: str
@@ -166,12 +166,12 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
     `stops_if_broken` leaves out the later trials if a property is broken after this one.
     """
 
-    before: tuple[Call, ...] = ()
-    operation: Call
-    rival: Call | None = None
+    before: tuple[TrialCall, ...] = ()
+    operation: TrialCall
+    rival: TrialCall | None = None
     faults: tuple[MessageFault, ...] = ()
-    reads: tuple[Call, ...] = ()
-    then: tuple[Call, ...] = ()
+    reads: tuple[TrialCall, ...] = ()
+    then: tuple[TrialCall, ...] = ()
     listens: bool = False
     settles: bool = False
     rest: Annotated[float, Meta(ge=0, le=MAX_STALL_SECONDS)] = 0.0
@@ -206,6 +206,6 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
         return own, rivals + node_count * (own == rivals)
 
     @property
-    def calls(self) -> list[Call]:
+    def calls(self) -> list[TrialCall]:
         calls = (*self.before, self.operation, self.rival, *self.reads, *self.then)
         return [call for call in calls if call is not None]

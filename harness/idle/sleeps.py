@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-class Call(NamedTuple):
+class SystemCall(NamedTuple):
     """A system call that can wait, and which argument has its timeout or its file descriptor."""
 
     name: str
@@ -31,57 +31,77 @@ class Call(NamedTuple):
 
 
 TIMED = (
-    Call("poll", 7, None, 2, is_milliseconds=True),
-    Call("epoll_wait", 232, None, 3, is_milliseconds=True),
-    Call("epoll_pwait", 281, 22, 3, is_milliseconds=True),
-    Call("select", 23, None, 4),
-    Call("pselect6", 270, 72, 4),
-    Call("ppoll", 271, 73, 2),
-    Call("epoll_pwait2", 441, 441, 3),
-    Call("nanosleep", 35, 101, 0),
-    Call("clock_nanosleep", 230, 115, 2),
-    Call("futex", 202, 98, 3),
-    Call("futex_waitv", 449, 449, 3),
-    Call("futex_wait", 455, 455, 4),
-    Call("rt_sigtimedwait", 128, 137, 2),
-    Call("semtimedop", 220, 192, 3),
-    Call("mq_timedsend", 242, 182, 4),
-    Call("mq_timedreceive", 243, 183, 4),
-    Call("recvmmsg", 299, 243, 4),
-    Call("io_getevents", 208, 4, 4),
-    Call("io_pgetevents", 333, 292, 4),
-    Call("io_uring_enter", 426, 426, 2),  # any wait: a timeout may be among the requests in its ring
-    Call("restart_syscall", 219, 128, 2),  # goes on with a poll, a sleep or a timed futex after a pause
+    SystemCall("poll", 7, None, 2, is_milliseconds=True),
+    SystemCall("epoll_wait", 232, None, 3, is_milliseconds=True),
+    SystemCall("epoll_pwait", 281, 22, 3, is_milliseconds=True),
+    SystemCall("select", 23, None, 4),
+    SystemCall("pselect6", 270, 72, 4),
+    SystemCall("ppoll", 271, 73, 2),
+    SystemCall("epoll_pwait2", 441, 441, 3),
+    SystemCall("nanosleep", 35, 101, 0),
+    SystemCall("clock_nanosleep", 230, 115, 2),
+    SystemCall("futex", 202, 98, 3),
+    SystemCall("futex_waitv", 449, 449, 3),
+    SystemCall("futex_wait", 455, 455, 4),
+    SystemCall("rt_sigtimedwait", 128, 137, 2),
+    SystemCall("semtimedop", 220, 192, 3),
+    SystemCall("mq_timedsend", 242, 182, 4),
+    SystemCall("mq_timedreceive", 243, 183, 4),
+    SystemCall("recvmmsg", 299, 243, 4),
+    SystemCall("io_getevents", 208, 4, 4),
+    SystemCall("io_pgetevents", 333, 292, 4),
+    SystemCall("io_uring_enter", 426, 426, 2),  # any wait: a timeout may be among the requests in its ring
+    SystemCall("restart_syscall", 219, 128, 2),  # goes on with a poll, a sleep or a timed futex after a pause
 )
 ON_FILES = (
-    *(Call("read", 0, 63), Call("readv", 19, 65), Call("pread64", 17, 67), Call("preadv2", 327, 286)),
-    *(Call("write", 1, 64), Call("writev", 20, 66), Call("pwrite64", 18, 68), Call("pwritev2", 328, 287)),
     *(
-        Call("recvfrom", 45, 207),
-        Call("recvmsg", 47, 212),
-        Call("accept", 43, 202),
-        Call("accept4", 288, 242),
+        SystemCall("read", 0, 63),
+        SystemCall("readv", 19, 65),
+        SystemCall("pread64", 17, 67),
+        SystemCall("preadv2", 327, 286),
     ),
     *(
-        Call("sendto", 44, 206),
-        Call("sendmsg", 46, 211),
-        Call("sendmmsg", 307, 269),
-        Call("connect", 42, 203),
+        SystemCall("write", 1, 64),
+        SystemCall("writev", 20, 66),
+        SystemCall("pwrite64", 18, 68),
+        SystemCall("pwritev2", 328, 287),
     ),
-    Call("sendfile", 40, 71),
+    *(
+        SystemCall("recvfrom", 45, 207),
+        SystemCall("recvmsg", 47, 212),
+        SystemCall("accept", 43, 202),
+        SystemCall("accept4", 288, 242),
+    ),
+    *(
+        SystemCall("sendto", 44, 206),
+        SystemCall("sendmsg", 46, 211),
+        SystemCall("sendmmsg", 307, 269),
+        SystemCall("connect", 42, 203),
+    ),
+    SystemCall("sendfile", 40, 71),
 )
 """Whether these have a timeout depends on the file."""
 UNTIMED = (
     *(
-        Call("pause", 34, None),
-        Call("rt_sigsuspend", 130, 133),
-        Call("wait4", 61, 260),
-        Call("waitid", 247, 95),
+        SystemCall("pause", 34, None),
+        SystemCall("rt_sigsuspend", 130, 133),
+        SystemCall("wait4", 61, 260),
+        SystemCall("waitid", 247, 95),
     ),
-    *(Call("clone", 56, 220), Call("clone3", 435, 435), Call("vfork", 58, None), Call("execve", 59, 221)),
-    *(Call("semop", 65, 193), Call("msgsnd", 69, 189), Call("msgrcv", 70, 188)),
-    *(Call("flock", 73, 32), Call("fcntl", 72, 25), Call("open", 2, None), Call("openat", 257, 56)),
-    *(Call("fsync", 74, 82), Call("fdatasync", 75, 83)),
+    *(
+        SystemCall("clone", 56, 220),
+        SystemCall("clone3", 435, 435),
+        SystemCall("vfork", 58, None),
+        SystemCall("execve", 59, 221),
+    ),
+    *(SystemCall("semop", 65, 193), SystemCall("msgsnd", 69, 189), SystemCall("msgrcv", 70, 188)),
+    *(
+        SystemCall("flock", 73, 32),
+        SystemCall("fcntl", 72, 25),
+        SystemCall("open", 2, None),
+        SystemCall("openat", 257, 56),
+    ),
+    *(SystemCall("fsync", 74, 82), SystemCall("fdatasync", 75, 83)),
 )
 """These wait for a signal, a child, a lock, the other end of a pipe, or a slow disk of ours."""
 MACHINES = ("x86_64", "aarch64")
@@ -117,14 +137,14 @@ def why_unsafe(thread: Path, line: bytes) -> str:
     return f"waits in system call {number.decode()}, which is not known to be safe"
 
 
-def _has_timeout(call: Call, arguments: Sequence[int]) -> bool:
+def _has_timeout(call: SystemCall, arguments: Sequence[int]) -> bool:
     timeout = arguments[call.argument]
     if call.name == "restart_syscall":  # only a poll is resumed in this way without having a timeout
         return timeout % (2 * NEGATIVE) != 2 * NEGATIVE - 1
     return not timeout & NEGATIVE if call.is_milliseconds else bool(timeout)
 
 
-def _is_endless(thread: Path, call: Call, arguments: Sequence[int]) -> bool:
+def _is_endless(thread: Path, call: SystemCall, arguments: Sequence[int]) -> bool:
     """Return whether the timeout of a call is one of centuries."""
     if call.is_milliseconds or call.name == "io_uring_enter":
         return False

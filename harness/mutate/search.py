@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from ..conclusion.summary import conclude
 from ..errors import HarnessError, UsageError
-from ..search.explore import explore, plan_campaign
+from ..search.explore import explore, search_task
 from ..search.generate.space import Limits, open_space
 from ..support.workers import Pool
 from .mutants import Mutant, mutants_of
@@ -103,7 +103,7 @@ def search(
     Raises:
         UsageError: the unchanged system fails, or decides nothing, with these seeds.
     """
-    task = plan_campaign(system, (), limits, sample=0)
+    task = search_task(system, (), limits, sample=0)
     _check_unchanged(task, seeds, jobs)
     results: dict[int, Result] = {}
     job = _Job(task, mutants, seeds, seconds)

@@ -21,7 +21,7 @@ from ..backends.sim.trace import performed
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..simulation.simulate import Outcome
+    from ..simulation.simulate import SimulatedOutcome
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
 
@@ -48,7 +48,7 @@ class Mismatch(NamedTuple):
     unused: tuple[Addressed, ...]
 
 
-def effects_of(outcome: Outcome) -> tuple[str, ...]:
+def effects_of(outcome: SimulatedOutcome) -> tuple[str, ...]:
     """Return the names of all effects of a run that kept its trace, sorted."""
     assert outcome.trace is not None
     return tuple(sorted({name for _, name, _ in performed(outcome.trace.entries, outcome.notes)}))

@@ -35,9 +35,9 @@ from ..conclusion.tally import Tally
 from ..faults.plan import Plan
 from ..simulation.check_case import Assessment, assess
 from ..simulation.run_result import functions_of
-from ..simulation.simulate import Outcome, simulate
+from ..simulation.simulate import SimulatedOutcome, simulate
 from ..spec.resolve import resolve
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from ..verdict import Cause, Verdict
 from .neighbours import Neighbourhood, Variation
 from .replay import Repetition, repeat, verdict_of
@@ -270,14 +270,14 @@ class _Search:
             tally.add(self._passed(simulate(calm, self._resolved)))
         return tally
 
-    def _passed(self, outcome: Outcome) -> Run:
+    def _passed(self, outcome: SimulatedOutcome) -> RunResult:
         """Return the result of a run that held, with the operations that succeeded in the recording."""
         functions = {
             f: counts
             for f, counts in functions_of(self._resolved, outcome).items()
             if has_succeeded(f, self._replayed.scenario)
         }
-        return Run(system=self._resolved.system.name, started="", verdict="valid", functions=functions)
+        return RunResult(system=self._resolved.system.name, started="", verdict="valid", functions=functions)
 
     def _next(self) -> Variation:
         last, random = self._last, self._random
@@ -294,5 +294,5 @@ class _Search:
             variation = self._around.varied(variation, random)
         return variation
 
-    def _following(self, case: RunSpec, outcome: Outcome) -> Following:
+    def _following(self, case: RunSpec, outcome: SimulatedOutcome) -> Following:
         return following(case, outcome, self._replayed.scenario, self._replayed.effects)

@@ -17,7 +17,7 @@ from ..judging.remarks.hints import other_size
 from ..simulation.check_case import Assessment, assess
 from ..simulation.edits import with_faults, without_chases
 from ..simulation.programs import with_hash_seed
-from ..simulation.simulate import Outcome, simulate
+from ..simulation.simulate import SimulatedOutcome, simulate
 from ..spec.resolve import Resolved, resolve
 from ..support.hash_seed import SETTING, hash_seed_of, is_pinned
 from ..verdict import Verdict, conclude
@@ -41,7 +41,7 @@ class Repetition:
     """A repeated run. `same` is whether its trace equals the recorded one, None if none is recorded."""
 
     case: RunSpec
-    outcome: Outcome
+    outcome: SimulatedOutcome
     assessment: Assessment
     same: bool | None
     remarks: Sequence[str]
@@ -91,7 +91,7 @@ def record(case: RunSpec, title: str = "") -> Replay:
     return recorded(case, title)[0]
 
 
-def recorded(case: RunSpec, title: str = "") -> tuple[Replay, Outcome]:
+def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
     """Run a case, and return it as a replay together with the outcome.
 
     Raises:

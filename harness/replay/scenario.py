@@ -23,7 +23,7 @@ from ..support.typed_json import Count
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ..simulation.simulate import Outcome
+    from ..simulation.simulate import SimulatedOutcome
     from ..spec.run_spec import RunSpec
 
 START = "start"
@@ -58,7 +58,7 @@ class Following(NamedTuple):
     """Whether all faults and crash points struck."""
 
 
-def scenario_of(case: RunSpec, outcome: Outcome) -> tuple[ScenarioEvent, ...]:
+def scenario_of(case: RunSpec, outcome: SimulatedOutcome) -> tuple[ScenarioEvent, ...]:
     """Return the steps of a run that kept its trace."""
     happened, steps = _happened(case, outcome), []
     before: Mapping[str, int] = {}
@@ -73,7 +73,7 @@ def scenario_of(case: RunSpec, outcome: Outcome) -> tuple[ScenarioEvent, ...]:
 
 
 def following(
-    case: RunSpec, outcome: Outcome, scenario: Sequence[ScenarioEvent], effects: Sequence[str]
+    case: RunSpec, outcome: SimulatedOutcome, scenario: Sequence[ScenarioEvent], effects: Sequence[str]
 ) -> Following:
     """Compare a run with the steps that were recorded, or else with the kinds of effects."""
     assert outcome.trace is not None
@@ -127,7 +127,7 @@ def _strikes(case: RunSpec) -> list[str]:
     return [*(each.id for each in case.plan.faults), *map(crash_name, range(len(case.crash_points)))]
 
 
-def _happened(case: RunSpec, outcome: Outcome) -> dict[str, dict[str, int]]:
+def _happened(case: RunSpec, outcome: SimulatedOutcome) -> dict[str, dict[str, int]]:
     """Return the phases in their order, each with what happened in it, and when."""
     edges = [(0, START, "")]
     for record in outcome.records:
@@ -153,7 +153,7 @@ def _happened(case: RunSpec, outcome: Outcome) -> dict[str, dict[str, int]]:
     return phases
 
 
-def _of_nodes(case: RunSpec, outcome: Outcome) -> Iterator[tuple[int, str]]:
+def _of_nodes(case: RunSpec, outcome: SimulatedOutcome) -> Iterator[tuple[int, str]]:
     """Yield the nodes' sends and writes, and when overridden messages left and arrived."""
     assert outcome.trace is not None
     overridden = {each.message: override_name(number) for number, each in enumerate(case.overrides)}
@@ -174,7 +174,7 @@ def _of_nodes(case: RunSpec, outcome: Outcome) -> Iterator[tuple[int, str]]:
             yield entry.time, f"{under_way[entry.message]} arrives"
 
 
-def _of_clients(outcome: Outcome) -> Iterator[tuple[int, str]]:
+def _of_clients(outcome: SimulatedOutcome) -> Iterator[tuple[int, str]]:
     """Yield when each operation began, and when and how it ended."""
     numbers, running = count(1), {}
     for line in outcome.lines:

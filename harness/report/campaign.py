@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ..findings.nights import FAILING
 from .code_changes import changes_file
 from .explore import extent_in_words
-from .junit import Case, Suite, render_suites
+from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined
@@ -160,16 +160,16 @@ def render_campaign_junit(summary: Mapping[str, Any]) -> str:
         (f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}", each["runs"])
         for each in summary["coverage"]
     ]
-    cases = [*map(_finding_case, summary["findings"]), *(Case(*each) for each in _cases(summary))]
+    cases = [*map(_finding_case, summary["findings"]), *(JunitCase(*each) for each in _cases(summary))]
     return render_suites(Suite(summary["campaign"], cases, summary["seconds"], coverage))
 
 
-def _finding_case(finding: Mapping[str, Any]) -> Case:
+def _finding_case(finding: Mapping[str, Any]) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
     told = f"{finding['told']}: {finding['sentence']} Repeat it: {finding['command']}"
     outcome = "failure" if finding["wanting"] else "" if finding["change"] == "gone" else "skipped"
     details = [*(finding["brief"] or finding["replayed"]).splitlines(), "", finding["command"]]
-    return Case("findings", finding["id"], outcome, told, details)
+    return JunitCase("findings", finding["id"], outcome, told, details)
 
 
 def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:

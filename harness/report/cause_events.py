@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..diagnosis.cause.search import STEPS, Cause
-from .narrative.events import Message, Operation, RunEvents, read_events
+from .narrative.events import Message, RunEvents, ToldOperation, read_events
 from .narrative.faults_and_notes import STARTED, describe_node_event, incident_sentences, telling_notes
 from .narrative.operations import asked, name
 from .narrative.phrases import say_sent
@@ -64,7 +64,7 @@ class _StepDescriber:
         self._steps = [-1, *(at for at, each in enumerate(self._entries) if each.kind in STEPS)]
         self._events: RunEvents = read_events(cause.case, cause.outcome, cause.assessment)
         self._messages = {each.number: each for each in self._events.messages}
-        self._requests: dict[int, Operation] = {
+        self._requests: dict[int, ToldOperation] = {
             attempt.request.number: operation
             for operation in self._events.operations
             for attempt in operation.attempts

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
-class Case(NamedTuple):
+class JunitCase(NamedTuple):
     """A test case. `outcome` is "failure", "error" or "skipped", and empty for a pass."""
 
     group: str
@@ -28,7 +28,7 @@ class Suite(NamedTuple):
     """A test suite. Its time is that of its cases, unless `seconds` is given."""
 
     name: str
-    cases: Sequence[Case]
+    cases: Sequence[JunitCase]
     seconds: float | None = None
     properties: Sequence[tuple[str, object]] = ()
 
@@ -76,12 +76,12 @@ def render_junit(verdicts: Sequence[Mapping[str, Any]]) -> str:
     return render_suites(Suite("splitbrain", [_of_verdict(each) for each in verdicts]))
 
 
-def _of_verdict(verdict: Mapping[str, Any]) -> Case:
+def _of_verdict(verdict: Mapping[str, Any]) -> JunitCase:
     path = Path(str(verdict.get("file") or verdict.get("run") or f"explore/{verdict.get('system')}"))
     outcome = "" if verdict["valid"] is True else "failure" if verdict["valid"] is False else "error"
     if not outcome and not all(bound["held"] for bound in verdict.get("requirements", ())):
         outcome = "failure"
     details = [str(each["summary"]) for each in verdict["violations"]]
-    return Case(
+    return JunitCase(
         str(path.parent), path.name, outcome, str(verdict["reason"]), details, float(verdict["seconds"])
     )

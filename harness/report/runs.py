@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .junit import Case, Suite, render_suites
+from .junit import JunitCase, Suite, render_suites
 from .measurements import measured_rows
 from .text import as_json, plural, printable, shorten, terminal_width, wrap
 from .verdict import WORDS, joined, legend
@@ -116,8 +116,8 @@ def render_junit(runs: Sequence[Mapping[str, Any]]) -> str:
     return render_suites(suites).rstrip()
 
 
-def _test_case(run: Mapping[str, Any]) -> Case:
-    return Case(
+def _test_case(run: Mapping[str, Any]) -> JunitCase:
+    return JunitCase(
         group=f"splitbrain.{run['system']}",
         name=f"{what(run) or 'run'}, seed {run['seed']}",
         outcome="failure" if run["verdict"] in NOT_PASSED else "",

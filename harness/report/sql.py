@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..sql.stepper import Script
-    from ..sql.survey import Column, Survey, Witness
+    from ..sql.survey import Column, SqlWitness, Survey
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
 
@@ -63,7 +63,7 @@ def _title(anomaly: str) -> str:
     return f"{title} ({anomaly})" if anomaly[0].isupper() else title
 
 
-def _witnesses(survey: Survey) -> Iterator[tuple[Column, str, Witness]]:
+def _witnesses(survey: Survey) -> Iterator[tuple[Column, str, SqlWitness]]:
     """Yield the witnesses of the strongest level first."""
     for column in survey.columns[::-1]:
         yield from ((column, name, column.witnesses[name]) for name in POSSIBLE if name in column.witnesses)

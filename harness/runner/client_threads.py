@@ -20,7 +20,7 @@ NEVER = 1 << 63
 """Later than any time."""
 
 
-class Session:
+class ThreadSession:
     """A thread as one process with one client session; `deadline` is that of its open operation."""
 
     def __init__(self, thread: int, process: int, name: str, client: Client) -> None:
@@ -52,16 +52,16 @@ class ClientThreads:
         self.named = self._by_name.get
         """Returns the live session of a name."""
 
-    def of(self, process: int) -> Session:
+    def of(self, process: int) -> ThreadSession:
         """Return the session of the thread that is, or was, that process."""
         return self._threads[process % self.concurrency]
 
     @property
-    def open(self) -> tuple[Session, ...]:
+    def open(self) -> tuple[ThreadSession, ...]:
         """The sessions with an open operation, in thread order."""
         return tuple([session for session in self._threads if session.invocation is not None])
 
-    def replace(self, session: Session) -> None:
+    def replace(self, session: ThreadSession) -> None:
         """Let the thread go on as its next process, with a new session."""
         thread = session.thread
         successor = self._make(thread, session.process + self.concurrency)
@@ -83,10 +83,10 @@ class ClientThreads:
             self.replace(session)
         return [session.name for session in ended]
 
-    def due(self, now: int) -> list[tuple[int, Session, str]]:
+    def due(self, now: int) -> list[tuple[int, ThreadSession, str]]:
         """Return the timers that have run out, as (time, session, timer), in order of time, then thread."""
         due = []
-        session: Session
+        session: ThreadSession
         for session in self._threads:
             for name, at in session.timers.items():
                 if at <= now:
@@ -96,14 +96,14 @@ class ClientThreads:
     def next_instant(self) -> int:
         """Return the first of all timers and deadlines, or `NEVER`."""
         first = NEVER
-        session: Session
+        session: ThreadSession
         for session in self._threads:
             first = min(first, session.deadline)
             for at in session.timers.values():
                 first = min(first, at)
         return first
 
-    def _make(self, thread: int, process: int) -> Session:
+    def _make(self, thread: int, process: int) -> ThreadSession:
         name = f"c{process}"
         try:
             client = self._client(name, self._nodes[thread % len(self._nodes)])
@@ -111,4 +111,4 @@ class ClientThreads:
             raise HarnessError(
                 f"The client session {name} can't be created: {type(error).__name__}: {error}."
             ) from error
-        return Session(thread, process, name, client)
+        return ThreadSession(thread, process, name, client)

@@ -37,7 +37,7 @@ from ..backends.events import ClientDisconnected, ClientMessage, ClientUnreachab
 from ..errors import HarnessError, UsageError
 from ..generators.base import Completion, Context, Generator, Invocation, Liftable, Pending, lift
 from ..support.random_streams import WORD, advance, draw
-from .client_threads import NEVER, ClientThreads, Session
+from .client_threads import NEVER, ClientThreads, ThreadSession
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -202,7 +202,7 @@ class Interpreter:
         Raises:
             OSError: the journal can't be written.
         """
-        session: Session | None = self._sessions.named(event.client)
+        session: ThreadSession | None = self._sessions.named(event.client)
         if session is None or session.invocation is None:
             self.discarded += 1
             return []
@@ -319,7 +319,7 @@ class Interpreter:
 
     # From the client to the outside.
 
-    def _step(self, session: Session, event: ClientEvent, now: int, actions: list[Action]) -> None:
+    def _step(self, session: ThreadSession, event: ClientEvent, now: int, actions: list[Action]) -> None:
         """Pass an event to a client, and perform its effects in order."""
         try:
             returned = session.client.step(event, now)
@@ -350,7 +350,7 @@ class Interpreter:
                     f"Session {session.name}: the client returned {effect!r}, which is not a client effect."
                 )
 
-    def _complete(self, session: Session, complete: Complete, now: int, actions: list[Action]) -> None:
+    def _complete(self, session: ThreadSession, complete: Complete, now: int, actions: list[Action]) -> None:
         """Journal the end of the open operation, free its thread, and tell the generator."""
         invocation = session.invocation
         if invocation is None:

@@ -31,7 +31,7 @@ from ..support.workers import results
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
     from .generate.space import Space
 
 MILLISECOND = 1_000_000
@@ -52,7 +52,7 @@ class Crash(NamedTuple):
     point: CrashPoint
     kinds: tuple[str, ...]
     summary: str
-    run: Run
+    run: RunResult
 
 
 @dataclass(frozen=True)

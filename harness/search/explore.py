@@ -37,7 +37,7 @@ LAST_RUN_SECONDS = 1.0
 """How long a search waits for its last run, or a program's last pilot run, after the time is over."""
 
 
-def plan_campaign(
+def search_task(
     system: str,
     bugs: tuple[str, ...],
     limits: Limits,

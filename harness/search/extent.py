@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import System
 
-    from ..simulation.simulate import Outcome
+    from ..simulation.simulate import SimulatedOutcome
 
 State: TypeAlias = tuple[Any, ...]
 
@@ -44,7 +44,7 @@ def too_few(runs: int) -> str:
     return f"{counted} too few for a verdict: at least {LEAST_RUNS} are needed"
 
 
-def states_of(outcome: Outcome) -> frozenset[State]:
+def states_of(outcome: SimulatedOutcome) -> frozenset[State]:
     """Return the states that a run reached."""
     found: set[State] = set()
     for notes in outcome.notes.values():
@@ -56,7 +56,7 @@ def states_of(outcome: Outcome) -> frozenset[State]:
     return frozenset(found)
 
 
-def has_telling_states(outcome: Outcome) -> bool:
+def has_telling_states(outcome: SimulatedOutcome) -> bool:
     """Return whether the nodes wrote more than one kind of note of their own in a run."""
     return len({note.kind for notes in outcome.notes.values() for note in notes} - FRAMEWORK_NOTES) > 1
 

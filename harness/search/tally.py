@@ -17,7 +17,7 @@ from .task import case_of
 
 if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
-    from ..store.run_journals import Run
+    from ..store.run_journals import RunResult
     from .task import Task
 
 
@@ -34,12 +34,12 @@ class SearchResult(Tally):
     """How many runs reached each."""
     coverage: Coverage = field(default_factory=Coverage)
     extent: Extent = field(default_factory=Extent, compare=False)
-    failing: dict[int, Run] = field(default_factory=dict)
+    failing: dict[int, RunResult] = field(default_factory=dict)
     """The runs that did not pass, by seed."""
     passed: Counter[tuple[str, ...]] = field(default_factory=Counter)
     """The number of valid runs, by the faults that they had."""
 
-    def add(self, run: Run) -> None:
+    def add(self, run: RunResult) -> None:
         """Count a run."""
         self.virtual += run.ended
         self.steps += run.steps
@@ -60,9 +60,9 @@ class SearchResult(Tally):
         space = self.task.space()
         return case_of(space, self.failing[seed]) if seed in self.failing else draw(space, seed)
 
-    def by_kind(self) -> dict[str, list[Run]]:
+    def by_kind(self) -> dict[str, list[RunResult]]:
         """Return the findings by kind, each list by seed; a run with several kinds is under each."""
-        kinds: dict[str, list[Run]] = {}
+        kinds: dict[str, list[RunResult]] = {}
         for finding in self.findings:
             for kind in finding.kinds:
                 kinds.setdefault(kind, []).append(finding)

@@ -21,8 +21,8 @@ from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.run_result import result_of
-from ..simulation.simulate import Outcome, simulate
-from ..store.run_journals import Run
+from ..simulation.simulate import SimulatedOutcome, simulate
+from ..store.run_journals import RunResult
 from .extent import has_telling_states, states_of
 from .generate.cases import draw
 from .generate.chases import draw_chase, has_chase
@@ -59,7 +59,7 @@ class Task:
         space = open_space(self.system, self.bugs, self.limits)
         return space.with_vocabulary(self.vocabulary).with_settings(self.settings)
 
-    def prepare(self) -> Callable[[int], Run]:
+    def prepare(self) -> Callable[[int], RunResult]:
         """Return the function that runs a seed."""
         space = self.space()
         patterns = milestones_of(space.described)
@@ -71,7 +71,7 @@ class Task:
         patterns: Mapping[str, NotePattern],
         number: int,
         case: RunSpec,
-    ) -> Run:
+    ) -> RunResult:
         """Run a case as the run with this number, and then the chase of that seed, if it has one.
 
         A chase only adds a chance to find a violation. Without one, the result is that of the first case.
@@ -86,10 +86,10 @@ class Task:
             chase = summarise(space, draw_chase(space, number), patterns)[0]
             return replace(chase, chased=True) if chase.verdict == "invalid" else run
         except StuckError as error:
-            return Run(system=space.described.name, seed=number, started="", reason=str(error))
+            return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
 
 
-def case_of(space: Space, run: Run) -> RunSpec:
+def case_of(space: Space, run: RunResult) -> RunSpec:
     """Return the case that gave a result."""
     return (draw_chase if run.chased else draw)(space, run.seed)
 
@@ -101,7 +101,7 @@ def summarise(
     patterns: Mapping[str, NotePattern],
     *,
     covered: bool = False,
-) -> tuple[Run, Outcome]:
+) -> tuple[RunResult, SimulatedOutcome]:
     """Run and check a case. If it has a violation, run it again to confirm that.
 
     The result follows from the case alone, so it has no time in `started`.
@@ -158,7 +158,7 @@ def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -
     return compare_traces(case, resolved, hash_seeds=hash_seeds) if hash_seeds else None
 
 
-def reached(outcome: Outcome, patterns: Mapping[str, NotePattern]) -> tuple[str, ...]:
+def reached(outcome: SimulatedOutcome, patterns: Mapping[str, NotePattern]) -> tuple[str, ...]:
     """Return the milestones that a run reached."""
     return tuple(
         name

@@ -11,7 +11,7 @@ from ..maelstrom.clients import FINAL_READ
 from ..maelstrom.workloads import Converging
 
 if TYPE_CHECKING:
-    from ..simulation.simulate import Outcome
+    from ..simulation.simulate import SimulatedOutcome
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
 
@@ -22,7 +22,7 @@ def keeps_names(case: RunSpec, resolved: Resolved) -> bool:
     return case.names == expected or not can(resolved.system, UNDESCRIBED)
 
 
-def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: Outcome) -> bool:
+def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: SimulatedOutcome) -> bool:
     """Return whether the final reads began `settle` seconds after the last update and the last fault."""
     if not issubclass(resolved.workload, Converging):
         return True

@@ -28,7 +28,7 @@ from .delta_debugging import Steps, first_failing, reseeded, thin, thinning, und
 
 if TYPE_CHECKING:
     from ..simulation.check_case import Assessment
-    from ..simulation.simulate import Outcome
+    from ..simulation.simulate import SimulatedOutcome
     from ..spec.run_spec import RunSpec
 
 LIVE = "LIVE"
@@ -44,7 +44,7 @@ class Facts:
     """The run of a failing case, and the kind of violation to preserve."""
 
     kind: str
-    outcome: Outcome
+    outcome: SimulatedOutcome
     assessment: Assessment
 
     @property

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..faults.plan import PlannedFault
-    from ..spec.run_spec import Operation, RunSpec
+    from ..spec.run_spec import RunSpec, ScriptedOperation
     from .remove import Facts
 
 MILLISECOND = 1_000_000
@@ -182,7 +182,7 @@ def round_times(case: RunSpec, _facts: Facts) -> Steps:
         case = yield from first_failing(case, [with_item(case, "operations", number, one) for one in rounded])
 
 
-def _rounded(operation: Operation, unit: int) -> Operation:
+def _rounded(operation: ScriptedOperation, unit: int) -> ScriptedOperation:
     return replace(operation, at=round(operation.at / unit) * unit)
 
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..spec.resolve import Resolved
-    from .simulate import Outcome
+    from .simulate import SimulatedOutcome
 
 CHECK_TIMEOUT = 5.0
 """Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
@@ -49,7 +49,7 @@ class Assessment:
         return fingerprint(system, violations).id if violations else ""
 
 
-def assess(resolved: Resolved, outcome: Outcome) -> Assessment:
+def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Check a run as a real one is checked, in memory."""
     remains = RecordedRun(
         history=build_history(outcome.lines),

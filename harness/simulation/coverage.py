@@ -25,7 +25,7 @@ from splitbrain.systems.node import Node
 from splitbrain.systems.service import Service
 
 from ..backends.capabilities import can
-from .simulate import Outcome, simulate
+from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
@@ -143,7 +143,7 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
     return rules
 
 
-def measure(case: RunSpec, resolved: Resolved) -> tuple[Outcome, Coverage]:
+def measure(case: RunSpec, resolved: Resolved) -> tuple[SimulatedOutcome, Coverage]:
     """Simulate a case and count what it reaches."""
     meter = Meter(resolved.classes, resolved.workload.name)
     outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said)
@@ -180,7 +180,7 @@ class Meter:
         self._table = self._switch()
         self._changes.append((line["time"], self._names()))
 
-    def coverage(self, outcome: Outcome) -> Coverage:
+    def coverage(self, outcome: SimulatedOutcome) -> Coverage:
         """Return what was counted, and the notes of the run under the faults of their time."""
         rules: Counts = {shown: Counter() for shown in self._rules}
         for faults, table in self._tables.items():

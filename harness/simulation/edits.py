@@ -10,37 +10,37 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.overrides import CrashPoint, Override
-from ..spec.run_spec import Operation, RunSpec
+from ..spec.run_spec import RunSpec, ScriptedOperation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ..faults.plan import PlannedFault
-    from .simulate import Outcome
+    from .simulate import SimulatedOutcome
 
 
-def spelled_out(case: RunSpec, outcome: Outcome) -> RunSpec:
+def spelled_out(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
     """Return the case with the explicit operations of a run, in place of its workload generator."""
     case = without_chases(case, outcome)
     invocations = [line for line in outcome.lines if line["type"] == "invoke"]
     return replace(case, bursts=UNSET, operations=operations_of(invocations, case.concurrency))
 
 
-def without_chases(case: RunSpec, outcome: Outcome) -> RunSpec:
+def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
     """Return the case with the timed strikes of a run in place of its chases."""
     others = [each for each in case.plan.faults if each.when is None or not each.when.is_of_chase]
     return case if len(others) == len(case.plan.faults) else with_faults(case, [*others, *outcome.strikes])
 
 
-def operations_of(invocations: Iterable[Mapping[str, Any]], threads: int) -> tuple[Operation, ...]:
+def operations_of(invocations: Iterable[Mapping[str, Any]], threads: int) -> tuple[ScriptedOperation, ...]:
     """Return lines of a history as the operations of a script."""
     return tuple(
-        Operation(line["time"], line["process"] % threads, line["f"], line.get("key"), line["value"])
+        ScriptedOperation(line["time"], line["process"] % threads, line["f"], line.get("key"), line["value"])
         for line in invocations
     )
 
 
-def with_operations(case: RunSpec, operations: Sequence[Operation]) -> RunSpec:
+def with_operations(case: RunSpec, operations: Sequence[ScriptedOperation]) -> RunSpec:
     return replace(case, operations=tuple(operations))
 
 

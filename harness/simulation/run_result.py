@@ -1,25 +1,25 @@
-"""The result of a simulated run as a `Run`, which is what searches add up."""
+"""The result of a simulated run as a `RunResult`, which is what searches add up."""
 
 from __future__ import annotations
 
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from ..verdict import causes_of
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved
     from .check_case import Assessment
-    from .simulate import Outcome
+    from .simulate import SimulatedOutcome
 
 
-def result_of(resolved: Resolved, outcome: Outcome, assessment: Assessment, seed: int) -> Run:
+def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessment, seed: int) -> RunResult:
     """Return the verdict of a run, and how its operations ended. `seed` tells the run from others."""
     broken = {violation.kind: violation.summary for violation in reversed(assessment.violations)}
     undecided = [check.reason for check in assessment.checks if check.valid == "unknown"]
     verdict = "invalid" if broken else "unknown" if undecided else "valid"
-    return Run(
+    return RunResult(
         system=resolved.system.name,
         started="",
         seed=seed,
@@ -33,7 +33,7 @@ def result_of(resolved: Resolved, outcome: Outcome, assessment: Assessment, seed
     )
 
 
-def functions_of(resolved: Resolved, outcome: Outcome) -> dict[str, tuple[int, int]]:
+def functions_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tuple[int, int]]:
     """Return how often each of the workload's functions was tried in a run, and how often it was ok."""
     if "operations-completed" in resolved.system.skipped_gates:
         return {}

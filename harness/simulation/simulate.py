@@ -19,7 +19,7 @@ from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for
 from ..spec.reach import Reach
-from ..spec.run_spec import Operation, RunSpec, is_quick, settled_at
+from ..spec.run_spec import RunSpec, ScriptedOperation, is_quick, settled_at
 from .mishaps import mishaps_of
 from .phases import Load, excuse_for_silence, final_timeout
 from .programs import refusals_as_usage_errors, simulated_classes
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Outcome:
+class SimulatedOutcome:
     """The record of a simulated run. Lines and notes have the format of a run directory's files."""
 
     system: type[System]
@@ -106,7 +106,7 @@ def simulate(
     watch: Watcher = lambda *_, **__: None,
     said: Callable[[Mapping[str, Any]], object] = lambda _line: None,
     enough: Callable[[Lines, Mapping[str, Sequence[NodeNote]]], bool] | None = None,
-) -> Outcome:
+) -> SimulatedOutcome:
     """Run a case.
 
     `trace` keeps the trace (`keep` sets how much), `record` keeps the schedule as overrides, and `census`
@@ -178,7 +178,7 @@ def simulate(
         )
     entries, hosts = world.trace.entries if world.trace else [], world.processes.hosts
     logs = world.processes.logs
-    return Outcome(
+    return SimulatedOutcome(
         system=system,
         members=members,
         lines=history.lines,
@@ -257,7 +257,7 @@ def _rest_of(case: RunSpec) -> Liftable:
 class Script(Generator):
     """A generator of fixed operations by thread. Each begins at its time, or when its thread is free."""
 
-    threads: tuple[tuple[Operation, ...], ...]
+    threads: tuple[tuple[ScriptedOperation, ...], ...]
 
     def op(self, context: Context) -> Answer:
         """Return the first operation that is due on a free thread."""
@@ -274,7 +274,7 @@ class Script(Generator):
         return (Pending(soonest), self) if any(self.threads) else (None, self)
 
 
-def script(operations: Iterable[Operation], concurrency: int) -> Script:
+def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
     ordered = sorted(operations, key=lambda each: each.at)
     return Script(
         tuple(tuple(each for each in ordered if each.thread == thread) for thread in range(concurrency))

@@ -27,7 +27,7 @@ from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, Divergence, compare_traces
 from .programs import check_simulable_programs, with_hash_seed
-from .simulate import Lines, Outcome, simulate
+from .simulate import Lines, SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -62,7 +62,7 @@ def execute_simulated(
         case = replace(case, environment=USUAL)
     directory, written = begin_record(dataclasses.replace(prepared, spec=case), store, started)
     with interrupts() as interrupted:
-        outcomes: list[Outcome] = []
+        outcomes: list[SimulatedOutcome] = []
 
         found: list[str] = []
         # Only a whole trace tells of lost and late messages, which the usual network doesn't have.
@@ -117,7 +117,7 @@ def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines
     return enough
 
 
-def write_files(directory: RunDirectory, outcome: Outcome) -> None:
+def write_files(directory: RunDirectory, outcome: SimulatedOutcome) -> None:
     """Write the history, faults and notes in the format of a real run."""
     for path, lines in ((directory.history, outcome.lines), (directory.faults, outcome.faults)):
         with closing(Journal(path)) as journal:
@@ -147,7 +147,7 @@ def _line_of(note: NodeNote) -> bytes:
 def _keep(
     directory: RunDirectory,
     record: RunRecord,
-    outcome: Outcome,
+    outcome: SimulatedOutcome,
     stopped: str | None = None,
     divergence: Divergence | None = None,
 ) -> Verdict:

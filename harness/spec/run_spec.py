@@ -49,7 +49,7 @@ class Place(NamedTuple):
     group: str = ""
 
 
-class Operation(Struct, frozen=True, array_like=True):
+class ScriptedOperation(Struct, frozen=True, array_like=True):
     """One operation of a script: thread `thread` begins it at `at` nanoseconds, or as soon as it is free."""
 
     at: Count
@@ -99,7 +99,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The consistency level to check in place of the system's own. Left out of files if unset."""
     hosts: tuple[NamedHost, ...] = ()
     """The hosts of its nodes, if they are not local."""
-    operations: tuple[Operation, ...] | None = None
+    operations: tuple[ScriptedOperation, ...] | None = None
     plan: Plan
     probes: bool | UnsetType = UNSET
     """If false, a simulated run does not confirm its network faults by probes. Left out of files if unset."""

@@ -33,7 +33,7 @@ from ..verdict import conclude
 from .scripts import as_text
 from .stepper import step_through
 from .trials import ANOMALY_OF_SHAPE, Schedule, shapes, trials
-from .witnesses import ATTEMPTS, DEFINITIONS, Finding, Spec, finding_of, store_witness, witness_of
+from .witnesses import ATTEMPTS, DEFINITIONS, Spec, SqlFinding, finding_of, store_witness, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -52,7 +52,7 @@ POSSIBLE = tuple(
 """The anomalies that a trial can show. A long fork takes four transactions, and trials don't judge time."""
 
 
-class Witness(NamedTuple):
+class SqlWitness(NamedTuple):
     """A stored trial that shows an anomaly. It `is_forbidden` if it breaks the definition of its level."""
 
     script: Script
@@ -86,7 +86,7 @@ class Column:
     """The anomalies of the trials that broke the definition."""
     broken: set[str] = field(default_factory=set)
     """The definitions that some trial broke, other than by documented behaviour."""
-    witnesses: dict[str, Witness] = field(default_factory=dict)
+    witnesses: dict[str, SqlWitness] = field(default_factory=dict)
 
     def forbids(self, anomaly: str) -> bool:
         """Return whether the definition forbids an anomaly, or a trial with it broke the definition."""
@@ -329,12 +329,14 @@ class Surveyor:
             is_news = known is None or is_forbidden > known.is_forbidden
             if is_news and attempts[anomaly, is_forbidden] < ATTEMPTS:
                 attempts[anomaly, is_forbidden] += 1
-                self._find_witness(column, recording, Finding(anomaly, finding.breaks & {column.definition}))
+                self._find_witness(
+                    column, recording, SqlFinding(anomaly, finding.breaks & {column.definition})
+                )
         return not recording.deviation
 
-    def _find_witness(self, column: Column, recording: Recording, finding: Finding) -> None:
+    def _find_witness(self, column: Column, recording: Recording, finding: SqlFinding) -> None:
         if repeated := witness_of(self.database, column.level, recording.trial, finding):
             consistency = column.definition if finding.breaks else "serializable"
             spec = replace(self.where, level=column.level, consistency=consistency)
             verdict = store_witness(self.store, spec, finding.anomaly, repeated)
-            column.witnesses[finding.anomaly] = Witness(repeated.script, verdict, bool(finding.breaks))
+            column.witnesses[finding.anomaly] = SqlWitness(repeated.script, verdict, bool(finding.breaks))

@@ -53,24 +53,24 @@ ATTEMPTS = 3
 """How often a trial is repeated, before it counts as not showing its anomaly."""
 
 
-class Finding(NamedTuple):
+class SqlFinding(NamedTuple):
     """The anomaly of one trial, and the definitions that the trial breaks."""
 
     anomaly: str
     breaks: frozenset[str]
 
 
-def finding_of(recording: Recording) -> Finding | None:
+def finding_of(recording: Recording) -> SqlFinding | None:
     """Return what is wrong with a trial, or None if it is serializable."""
     group, budget = group_of(recording.history), Budget()
     anomaly = name_of(group, group.transactions, budget)
     if anomaly is None:
         return None
     orders = {each: Search(group, group.transactions, RULES[each], budget).order() for each in DEFINITIONS}
-    return Finding(anomaly, frozenset(each for each, order in orders.items() if order is None))
+    return SqlFinding(anomaly, frozenset(each for each, order in orders.items() if order is None))
 
 
-def witness_of(database: Database, level: str, trial: Schedule, finding: Finding) -> Recording | None:
+def witness_of(database: Database, level: str, trial: Schedule, finding: SqlFinding) -> Recording | None:
     """Shrink a trial, and return its run on a fresh table, or None if that doesn't show the same finding."""
 
     def shows(candidate: Schedule) -> bool:
@@ -88,7 +88,9 @@ def witness_of(database: Database, level: str, trial: Schedule, finding: Finding
     return None
 
 
-def repeat(database: Database, level: str, trial: Schedule, anomaly: str) -> tuple[Recording, Finding | None]:
+def repeat(
+    database: Database, level: str, trial: Schedule, anomaly: str
+) -> tuple[Recording, SqlFinding | None]:
     """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
     runs = []
     for _ in range(ATTEMPTS):

@@ -1,4 +1,4 @@
-"""`Run`, the result of one run of a search or campaign, and the journals that keep such results.
+"""`RunResult`, the result of one run of a search or campaign, and the journals that keep such results.
 
     explored.jsonl              a line for each real run of `splitbrain explore`, or many simulated ones
     campaigns/NAME/runs.jsonl   a line for each run of a campaign
@@ -51,7 +51,7 @@ ON CONFLICT DO UPDATE SET runs = runs + excluded.runs, first = min(first, exclud
 """
 
 
-class Run(Struct, frozen=True, kw_only=True, omit_defaults=True):
+class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The result of a run of a search or a campaign, or of many `runs` that were alike."""
 
     number: int = -1
@@ -137,7 +137,7 @@ def _seconds_under_faults(verdict: Mapping[str, Any]) -> float:
     return round(seconds, 3)
 
 
-def share_under_faults(runs: Iterable[Run]) -> float | None:
+def share_under_faults(runs: Iterable[RunResult]) -> float | None:
     """Return the share of real runs' time in which a fault was on, or None if none ever was.
 
     The rest goes to set-up, calm periods, recovery, checking and clean-up.
@@ -148,10 +148,10 @@ def share_under_faults(runs: Iterable[Run]) -> float | None:
     return round(faulted / sum(whole for _, whole in times), 3) if faulted else None
 
 
-_LINE = Decoder(Run)
+_LINE = Decoder(RunResult)
 
 
-def record_runs(store: Path, runs: Iterable[Run]) -> None:
+def record_runs(store: Path, runs: Iterable[RunResult]) -> None:
     """Add runs to the store's journal of explorations.
 
     Raises:

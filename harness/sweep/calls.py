@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec.structs import replace
 
 from ..errors import UsageError
-from ..faults.trials import Call, Trial
+from ..faults.trials import Trial, TrialCall
 from ..generators import Invocation, Liftable
 from ..generators.dry_run import simulate
 from ..servers.compose.commands import kind_of
@@ -46,10 +46,10 @@ class Calls:
     def __init__(self, usual: Prepared) -> None:
         self._workload = workload = usual.resolved.workload()
         self._options = options = workload.settle(usual.spec.workload_options)
-        self._samples: dict[str, list[Call]] = defaultdict(list)
+        self._samples: dict[str, list[TrialCall]] = defaultdict(list)
         self._order: list[Sampled] = []
         """The sampled calls, as the workload made them."""
-        self.setup: list[Call] = []
+        self.setup: list[TrialCall] = []
         """What a cluster needs once, before any other operation."""
         self.has_several_nodes = len(usual.resolved.served(usual.spec)) > 1
         """Whether an operation can be sent to a second node."""
@@ -79,7 +79,7 @@ class Calls:
         numbers = {name: count() for name in self._samples}
         self._order = [Sampled(call.f, next(numbers[call.f])) for call in calls if call.f in numbers]
 
-    def _sample_finals(self) -> list[Call]:
+    def _sample_finals(self) -> list[TrialCall]:
         """Return the workload's final operations, unless they are a drain, which waits for real workers."""
         workload = self._workload
         if workload.awaited_notes:
@@ -173,12 +173,14 @@ class Calls:
         key = keys[(number - FIRST_KEY) % len(keys)]
         return _fresh(key, number) if self.has_fresh_keys and not script.on_own_key else key
 
-    def _trial(self, script: Script, key: Any, number: int, samples: Mapping[str, Iterator[Call]]) -> Trial:
+    def _trial(
+        self, script: Script, key: Any, number: int, samples: Mapping[str, Iterator[TrialCall]]
+    ) -> Trial:
         written: list[Any] = []
 
-        def call(name: str, sample: int | None = None) -> Call:
+        def call(name: str, sample: int | None = None) -> TrialCall:
             if name not in samples:  # one of the `other_functions`, which `sweeps` may name
-                return Call(name, key)
+                return TrialCall(name, key)
             if sample is not None and name in self._repeats_values:
                 made = self._with_key(self._samples[name][sample], key, number)
             else:
@@ -186,7 +188,7 @@ class Calls:
             if made.f == "write":
                 written.append(made.value)
             elif made.f == "cas" and written:  # the value that it expected was that of another key
-                return Call(made.f, key, [written[0], made.value[1]])
+                return TrialCall(made.f, key, [written[0], made.value[1]])
             return made
 
         names = (*script.before, script.operation)
@@ -208,12 +210,12 @@ class Calls:
             repeats=script.repeats if operation.value is None or operation.f in self._repeats_values else 0,
         )
 
-    def _with_key(self, sample: Call, key: Any, number: int) -> Call:
+    def _with_key(self, sample: TrialCall, key: Any, number: int) -> TrialCall:
         if self._workload.awaited_notes:
-            return Call(sample.f, value=_fresh(sample.value, number))
+            return TrialCall(sample.f, value=_fresh(sample.value, number))
         if sample.key is None:
             return sample
-        return Call(sample.f, key, sample.value)
+        return TrialCall(sample.f, key, sample.value)
 
 
 class CommandCalls(Calls):
@@ -226,9 +228,9 @@ class CommandCalls(Calls):
     def _sample(self) -> None:
         for node, command in self._options["commands"]:
             if kind_of(command) == "first":
-                self.setup.append(Call("first", command, node))
+                self.setup.append(TrialCall("first", command, node))
             elif kind_of(command) in ("parallel_driver", "serial_driver", "anytime"):
-                self._samples[command].append(Call("run", command, node))
+                self._samples[command].append(TrialCall("run", command, node))
 
     def _allows_fresh_keys(self) -> bool:
         return False
@@ -249,7 +251,7 @@ class CommandCalls(Calls):
         kinds = {kind_of(name), kind_of(rival)}
         return "anytime" in kinds or "serial_driver" not in kinds
 
-    def _with_key(self, sample: Call, key: Any, number: int) -> Call:  # noqa: ARG002  its key is the command
+    def _with_key(self, sample: TrialCall, key: Any, number: int) -> TrialCall:  # noqa: ARG002  its key is the command
         return sample
 
 
@@ -257,7 +259,7 @@ class LoadCalls(CommandCalls):
     """The command of `--load`, as one operation that never runs beside itself."""
 
     def _sample(self) -> None:
-        call = Call("load", value=self._options["node"])
+        call = TrialCall("load", value=self._options["node"])
         self.setup.append(call)  # only what has worked in a run is owed at its end
         self._samples["load"].append(call)
 
@@ -293,7 +295,7 @@ def _with_rival_of(trial: Trial, other: Trial) -> Trial:
     )
 
 
-def _dry_run(workload: Workload, generator: Liftable, limit: int) -> list[Call]:
+def _dry_run(workload: Workload, generator: Liftable, limit: int) -> list[TrialCall]:
     try:
         events = simulate(generator, limit=limit)
     except Exception as error:
@@ -301,7 +303,7 @@ def _dry_run(workload: Workload, generator: Liftable, limit: int) -> list[Call]:
             f"The messages of the workload {workload.name} can't be swept: its generator needs real replies "
             f"({type(error).__name__}: {error}). Use one whose operations stand alone."
         ) from error
-    return [Call(event.f, event.key, event.value) for event in events if isinstance(event, Invocation)]
+    return [TrialCall(event.f, event.key, event.value) for event in events if isinstance(event, Invocation)]
 
 
 def _fresh(key: Any, number: int) -> Any:

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..backends.events import DiskPoint
-    from ..search.real.space import Space
+    from ..search.real.space import RealSpace
     from ..store.directory import RunDirectory
 
 ALSO_AFTER = ("rename", "unlink", "truncate")
@@ -98,7 +98,7 @@ class DiskSteps(Steps):
     own_gate = "triggers-fired"
     tiers = tuple(TIERS.values())
 
-    def __init__(self, space: Space) -> None:
+    def __init__(self, space: RealSpace) -> None:
         crashes = {
             name: fault
             for name, fault in space.faults.items()

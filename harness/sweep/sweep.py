@@ -19,7 +19,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from ..judging.context import first_seen
-from ..search.real.cases import Case
+from ..search.real.cases import RealCase
 from ..store.directory import RunDirectory
 from .grid import Experiment, Found, Grid, Result
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ..faults.plan import Plan
     from ..runner.prepare import RunOptions
     from ..search.real.search import CaseRun
-    from ..search.real.space import Space
+    from ..search.real.space import RealSpace
     from .steps import Observed, Steps
 
 SHORT_BATCH = 12
@@ -43,17 +43,17 @@ MAX_TRIES_FOR_ANOTHER_WORKER = 6
 
 
 @dataclass(frozen=True, kw_only=True)
-class PlannedCase(Case):
+class PlannedCase(RealCase):
     """A case whose plan is given."""
 
     given: Plan
     rate: float | None = None
 
-    def options(self, space: Space) -> RunOptions:
+    def options(self, space: RealSpace) -> RunOptions:
         options = super().options(space)
         return options if self.rate is None else replace(options, rate=self.rate)
 
-    def plan(self, space: Space) -> Plan:  # noqa: ARG002  nothing is left to choose
+    def plan(self, space: RealSpace) -> Plan:  # noqa: ARG002  nothing is left to choose
         return self.given
 
 
@@ -64,7 +64,7 @@ class Sweep:
     """
 
     def __init__(
-        self, space: Space, steps: Steps, grid: Grid, file: Path, seed: int, *, fails_fast: bool = False
+        self, space: RealSpace, steps: Steps, grid: Grid, file: Path, seed: int, *, fails_fast: bool = False
     ) -> None:
         self._tries_one_alone = fails_fast
         self.steps, self.grid = steps, grid
@@ -85,7 +85,7 @@ class Sweep:
 
     # Choosing runs
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case | None:  # noqa: ARG002  trials are light
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:  # noqa: ARG002  trials are light
         """Return the next case, or None if there is none until a run has ended."""
         if self._load is None and not self.grid.has_run_load and (load := self.steps.load()) is not None:
             case = replace(self._case(load[0], []), rate=load[1])

@@ -34,7 +34,7 @@ from ..compat.sweeps import old_books
 from ..conclusion.doubts import Doubt
 from ..conclusion.summary import conclude
 from ..conclusion.tally import Tally
-from ..store.run_journals import Run
+from ..store.run_journals import RunResult
 from ..support.typed_json import to_json
 from ..verdict import Cause
 from .grid import Experiment, Found, Grid, Result
@@ -45,11 +45,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ..search.real.search import Progress
-    from ..search.real.space import Space
+    from ..search.real.space import RealSpace
     from .sweep import Sweep
 
 
-def verdict_of_sweep(space: Space, sweep: Sweep, progress: Progress) -> dict[str, Any]:
+def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict[str, Any]:
     """Return the verdict, with the grid as a list of rows."""
     experiments, steps, name = sweep.grid.experiments, sweep.steps, space.system.name
     violations, rows = _violations(sweep.grid), _rows(experiments)
@@ -110,9 +110,9 @@ def _tally(
 ) -> Tally:
     """Count each trial that was judged or given up as one run."""
     results = [
-        Run(system=system, started="", seed=number, verdict="valid")
+        RunResult(system=system, started="", seed=number, verdict="valid")
         if experiment.result is Result.OK
-        else Run(
+        else RunResult(
             system=system,
             started="",
             seed=number,
@@ -123,7 +123,7 @@ def _tally(
         for number, experiment in enumerate(experiments)
         if experiment.result in (Result.OK, Result.NOT_JUDGED)
     ]
-    results += [Run(system=system, started="", verdict="invalid") for _ in violations]
+    results += [RunResult(system=system, started="", verdict="invalid") for _ in violations]
     return Tally.of(results, interrupted=interrupted)
 
 

@@ -37,7 +37,7 @@ from ..simulation.check_case import assess
 from ..simulation.edits import incidents, with_incidents
 from ..simulation.simulate import simulate
 from ..spec.members import as_typed, read_members, read_settings
-from ..spec.run_spec import Operation, RunSpec
+from ..spec.run_spec import RunSpec, ScriptedOperation
 from ..support.hash_seed import VARIABLE, is_pinned
 from .failures import Inconclusive, ViolationFound
 from .simulating import Simulation, found, named, subject_of
@@ -203,12 +203,12 @@ def _thinned(draw: st.DrawFn, spec: RunSpec, given: Mapping[str, Any]) -> RunSpe
 
 def _script(
     draw: st.DrawFn, spec: RunSpec, operations: st.SearchStrategy[Mapping[str, Any]], most: int, space: Space
-) -> tuple[Operation, ...]:
+) -> tuple[ScriptedOperation, ...]:
     functions = space.workloads[spec.workload].functions
     times, threads = st.integers(0, int(spec.plan.duration * 1000)), st.integers(0, spec.concurrency - 1)
     # One draw for each operation, so that the shrinker can delete it as a whole.
     slot = ANOTHER.flatmap(lambda more: st.tuples(operations, times, threads) if more else st.none())
-    script: list[Operation] = []
+    script: list[ScriptedOperation] = []
     while len(script) < most and (drawn := draw(slot)):
         operation, time, thread = drawn
         is_shaped = isinstance(operation, Mapping) and operation.keys() <= {"f", "key", "value"}
@@ -218,7 +218,9 @@ def _script(
                 f"of the workload {spec.workload}: {', '.join(functions)}."
             )
         at = time * MILLISECOND
-        script.append(Operation(at, thread, operation["f"], operation.get("key"), operation.get("value")))
+        script.append(
+            ScriptedOperation(at, thread, operation["f"], operation.get("key"), operation.get("value"))
+        )
     return tuple(sorted(script, key=lambda each: each.at))
 
 

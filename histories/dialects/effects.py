@@ -25,7 +25,7 @@ from .records import is_empty
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 Effect = Literal["seen", "missed", "none"]
 
@@ -53,15 +53,15 @@ def tokens(values: Iterable[Any]) -> set[Any]:
 class Effects:
     """The effect of each of the calls that a reading takes for successful."""
 
-    def __init__(self, guess: Guess, successful: Sequence[Call]) -> None:
+    def __init__(self, guess: Guess, successful: Sequence[GuessedCall]) -> None:
         self._guess = guess
         keys = zip(*map(guess.table.words, guess.reading.fields("key")), strict=True)
         self._keys = list(keys) or [()] * len(guess.table.records)
-        self._writers: dict[Any, list[Call]] = defaultdict(list)
+        self._writers: dict[Any, list[GuessedCall]] = defaultdict(list)
         """By key and value."""
         self._removed = {self._keys[call.request] for call in guess.of_kind("delete")}
         self._first_write: dict[Any, float] = {}
-        self._seen: set[Call] = set()
+        self._seen: set[GuessedCall] = set()
         for calls in guess.calls.values():
             for call in calls:
                 for written in self._written(call):
@@ -85,7 +85,7 @@ class Effects:
         self._earliest_ends = {key: _suffix_minima(sorted(each)) for key, each in self._seen_starts.items()}
         """By key: the earliest end of a seen write that began after some time."""
 
-    def of(self, call: Call) -> Effect:
+    def of(self, call: GuessedCall) -> Effect:
         key, kind = self._keys[call.request], vocabulary.kind_of(call.function)
         if kind == "read":
             if not self._found_nothing(call):
@@ -105,7 +105,7 @@ class Effects:
             "missed" if is_unique and _least_after(self._earliest_ends.get(key), call.end) < inf else "none"
         )
 
-    def _comparison(self, call: Call) -> tuple[Any, Any]:
+    def _comparison(self, call: GuessedCall) -> tuple[Any, Any]:
         new = self._guess.value_of("argument", call)
         return (
             (new[0], new[1])
@@ -113,7 +113,7 @@ class Effects:
             else (self._guess.value_of("expected", call), new)
         )
 
-    def _written(self, call: Call) -> list[Any]:
+    def _written(self, call: GuessedCall) -> list[Any]:
         key, kind, value = (
             self._keys[call.request],
             vocabulary.kind_of(call.function),
@@ -124,7 +124,7 @@ class Effects:
         value = self._comparison(call)[1] if kind == "cas" else value
         return [] if kind == "read" or value is None else [(key, token(value))]
 
-    def _read(self, call: Call) -> list[Any]:
+    def _read(self, call: GuessedCall) -> list[Any]:
         key, result = self._keys[call.request], self._guess.value_of("result", call)
         if is_transaction(result):
             reads = [(name, found) for f, name, found in result if f in ("r", "read")]
@@ -135,14 +135,14 @@ class Effects:
             else []
         )
 
-    def _found_nothing(self, call: Call) -> bool:
+    def _found_nothing(self, call: GuessedCall) -> bool:
         if vocabulary.kind_of(call.function) != "read":
             return False
         return is_empty(self._guess.value_of("result", call)) and not any(
             each in self._writers for each in self._read(call)
         )
 
-    def _cannot_match(self, call: Call) -> bool:
+    def _cannot_match(self, call: GuessedCall) -> bool:
         """Return whether the expected value was not yet written, or had been overwritten."""
         key, expected = self._keys[call.request], self._comparison(call)[0]
         if is_empty(expected) and (key, token(expected)) not in self._writers:

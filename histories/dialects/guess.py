@@ -34,7 +34,7 @@ NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "
 """If a log lacks the field that a reading names for one of these, the name is misspelt."""
 
 
-class Call(NamedTuple):
+class GuessedCall(NamedTuple):
     """An operation, by the numbers of its records. A whole operation's record is both request and answer."""
 
     function: str
@@ -54,7 +54,7 @@ class Guess:
         """Those of the built-in models; none if the model is the user's own."""
         self.reading = deepcopy(names.reading) if names.reading else Reading()
         self.stated_reading = self._fit_to_log()
-        self.calls: dict[str, list[Call]] = {}
+        self.calls: dict[str, list[GuessedCall]] = {}
         """By function."""
         self.problems: list[tuple[int, str]] = []
         """What keeps the log from being read, each with the record that shows it."""
@@ -173,7 +173,7 @@ class Guess:
             self._settled[role, function] = self.reading.fields(role, function)
         return self._settled[role, function]
 
-    def value_of(self, role: str, call: Call) -> Any:
+    def value_of(self, role: str, call: GuessedCall) -> Any:
         """Return a call's value for a role that is settled: that of the first such field that it has."""
         number = call.answer if role == "result" else call.request
         if number is None:
@@ -198,17 +198,17 @@ class Guess:
         paths = [path for path in self.table.paths if path not in mapped and self.is_free(path, function)]
         return sorted(paths, key=hint.rank) if hint else paths
 
-    def of_kind(self, *kinds: str | None) -> list[Call]:
+    def of_kind(self, *kinds: str | None) -> list[GuessedCall]:
         """Return the calls of all functions of some of `vocabulary.KINDS`."""
         chosen = (calls for function, calls in self.calls.items() if vocabulary.kind_of(function) in kinds)
         return [call for calls in chosen for call in calls]
 
-    def asked(self, path: str, calls: Iterable[Call]) -> list[Any]:
+    def asked(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
         """Return a field of the request of each call."""
         column = self.table.column(path)
         return [column[call.request] for call in calls]
 
-    def answered(self, path: str, calls: Iterable[Call]) -> list[Any]:
+    def answered(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
         """Return a field of the answer of each call; None without an answer."""
         column = self.table.column(path)
         return [None if call.answer is None else column[call.answer] for call in calls]
@@ -222,7 +222,7 @@ class Guess:
         paths = [path for path in paths if self.has_events or vocabulary.side(path) != "request"]
         return [path for path in paths if not self.is_sealed(path)]
 
-    def words_of(self, path: str, calls: Iterable[Call]) -> Counter[str]:
+    def words_of(self, path: str, calls: Iterable[GuessedCall]) -> Counter[str]:
         """Count the words of a field in the answers to some calls."""
         words = self.table.words(path)
         return Counter(words[call.answer] for call in calls if call.answer is not None)

@@ -15,7 +15,7 @@ from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RE
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 MIN_MATCHES = 3
 """So many different values must be both written and read before fields without a telling name are taken."""
@@ -47,7 +47,7 @@ def value_fields(guess: Guess, function: str) -> list[str]:
     return [path for path in named if not is_envelope(guess, path)]
 
 
-def guess_arguments(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+def guess_arguments(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
     """Assign the fields whose names say that they are a function's arguments."""
     kind = vocabulary.kind_of(function)
 
@@ -80,7 +80,7 @@ def guess_arguments(guess: Guess, function: str, calls: Sequence[Call]) -> None:
             _open_arguments(guess, path, function, calls)
 
 
-def _open_arguments(guess: Guess, path: str, function: str, calls: Sequence[Call]) -> None:
+def _open_arguments(guess: Guess, path: str, function: str, calls: Sequence[GuessedCall]) -> None:
     """Give the elements of a list of arguments their own roles, unless the list is one value."""
     is_single = all(not isinstance(each, list) or len(each) == 1 for each in guess.asked(path, calls))
     if _begins_with_key(guess, path):
@@ -105,7 +105,7 @@ def _begins_with_key(guess: Guess, path: str) -> bool:
     return is_free and bool(lists) and all(isinstance(each, list) and len(each) == 1 for each in lists)
 
 
-def _split_arguments(guess: Guess, path: str, function: str, calls: Sequence[Call]) -> None:
+def _split_arguments(guess: Guess, path: str, function: str, calls: Sequence[GuessedCall]) -> None:
     guess.assign([f"{path}.0"], "key")
     rest = [
         f"{path}.{place}" for place in range(1, max(len(each or ()) for each in guess.asked(path, calls)))
@@ -115,7 +115,7 @@ def _split_arguments(guess: Guess, path: str, function: str, calls: Sequence[Cal
     guess.assign(rest, "argument", function)
 
 
-def _guess_comparison(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+def _guess_comparison(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
     """Find the two arguments of a cas, unless its value is a pair."""
     if any(
         isinstance(each, list | dict)
@@ -144,7 +144,7 @@ def _guess_comparison(guess: Guess, function: str, calls: Sequence[Call]) -> Non
         guess.assign((list(filter(NEW.fits, own)) or values)[:1], "argument", function)
 
 
-def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Call]) -> list[str]:
+def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[GuessedCall]) -> list[str]:
     """Return the field that only a cas uses, and that holds what other calls wrote."""
     others = guess.of_kind("write", "read", "delete")
     own = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
@@ -178,7 +178,7 @@ def may_be_arguments(guess: Guess, function: str) -> list[str]:
     return guess.of_requests([path for path in free if not any(hint.fits(path) for hint in others)])
 
 
-def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
+def _read_later(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
     """Return the field of some writes whose values reads return best."""
     reads = guess.of_kind("read")
     first_given = {path: _first_given(guess, path, calls) for path in may_be_arguments(guess, function)}
@@ -206,12 +206,12 @@ def _read_later(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]
     return sorted(scores, key=lambda path: (scores[path], len(first_given[path])), reverse=True)[:1]
 
 
-def _first_given(guess: Guess, path: str, writes: Sequence[Call]) -> dict[Any, float]:
+def _first_given(guess: Guess, path: str, writes: Sequence[GuessedCall]) -> dict[Any, float]:
     """Return for each value in a field when the first write with it began."""
     return _earliest(guess.asked(path, writes), [call.start for call in writes])
 
 
-def _first_returned(guess: Guess, path: str, reads: Sequence[Call]) -> dict[Any, float]:
+def _first_returned(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> dict[Any, float]:
     """Return for each value in a field when the first read with it ended."""
     return _earliest(guess.answered(path, reads), [call.end for call in reads])
 

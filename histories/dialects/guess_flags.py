@@ -15,7 +15,7 @@ from .records import is_empty
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 NO, YES = ("false", "0"), ("true", "1")
 MIN_UNUSED = 3
@@ -55,7 +55,7 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
                 guess.mean(path, word, meanings.get(word, "ok"), function)
 
 
-def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[Call]) -> bool:
+def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[GuessedCall]) -> bool:
     """Return whether the reads with one of some words in a field all have an empty result."""
     own = guess.table.words(path)
     marked = [call for call in calls if call.answer is not None and own[call.answer] in words]
@@ -103,7 +103,7 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
     return dict.fromkeys(no, "error")
 
 
-def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[Call]:
+def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[GuessedCall]:
     """Return the ended calls whose flag is false, although no other field reports a failure."""
     words, reading = guess.table.words(path), guess.reading
     return {

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..builder import NEMESIS
 from . import vocabulary
-from .guess import Call
+from .guess import GuessedCall
 from .guess_times import guess_times, intervals, overlaps
 from .reading import ANY, SKIP
 from .records import word_of
@@ -238,7 +238,7 @@ def _name_what_is_missing(guess: Guess) -> None:
 def _find_calls(guess: Guess) -> None:
     table, reading = guess.table, guess.reading
     functions = functions_of(table, reading)
-    calls: list[Call] = []
+    calls: list[GuessedCall] = []
     if guess.has_events:
         path = reading.fields("event")[0]
         open_calls: dict[str, int] = {}
@@ -250,15 +250,15 @@ def _find_calls(guess: Guess) -> None:
                 continue
             if meaning == "invoke":
                 open_calls[client] = len(calls)
-                calls.append(Call(functions[number], number, None, number, inf))
+                calls.append(GuessedCall(functions[number], number, None, number, inf))
             elif (place := open_calls.pop(client, None)) is not None:
                 calls[place] = calls[place]._replace(answer=number, end=number)
             else:
-                calls.append(Call(functions[number], number, number, number, number))
+                calls.append(GuessedCall(functions[number], number, number, number, number))
     else:
         for number, (function, span) in enumerate(zip(functions, intervals(table, reading), strict=True)):
             if function:
-                calls.append(Call(function, number, number, *(span or (0, inf))))
+                calls.append(GuessedCall(function, number, number, *(span or (0, inf))))
     for call in calls:
         if call.function != SKIP:
             guess.calls.setdefault(call.function, []).append(call)

@@ -18,7 +18,7 @@ from .vocabulary import BOOKKEEPING, KEY, KEY_SPACE, LIKE_KEY, WRITES
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 MIN_AGREEMENT = 0.9
 """The share of reads that must agree with a key. The others may be the violation."""
@@ -64,7 +64,7 @@ def _whether_it_is_a_key(guess: Guess, path: str, others: Sequence[str]) -> Ques
     return Question(path, Choice(ignored=(name,)), (alternative,))
 
 
-def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[Call]) -> bool:
+def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> bool:
     """Return whether a log without a key reads several peers or hosts, which are not named like nodes."""
     if guess.is_native or guess.reading.fields("key") or not vocabulary.NODE_OR_KEY.exactly(path):
         return False
@@ -80,7 +80,7 @@ def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Que
     return Question(path, Choice(fields=(("key", option),)), (alternative,))
 
 
-def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence[Call]) -> bool:
+def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: Sequence[GuessedCall]) -> bool:
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
     read, written = guess.asked(path, reads), guess.asked(path, writes)
@@ -99,7 +99,7 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[Call], writes: Sequence
     return len(different) > 1 and not set(read).isdisjoint(written) and not is_other
 
 
-def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[list[bool], float]:
+def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> tuple[list[bool], float]:
     """Return whether each read value was written with the same value of a field, and the chance of that."""
     reading, column = guess.reading, guess.table.column(path)
     keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
@@ -119,7 +119,7 @@ def _agreement(guess: Guess, path: str, reads: Sequence[Call]) -> tuple[list[boo
     return agrees, prod(chances.values())
 
 
-def _values_of(guess: Guess, role: str, call: Call) -> Collection[Any]:
+def _values_of(guess: Guess, role: str, call: GuessedCall) -> Collection[Any]:
     number = call.answer if role == "result" else call.request
     paths = guess.fields_of(role, call.function)
     return () if number is None else tokens(guess.table.column(path)[number] for path in paths)

@@ -13,7 +13,7 @@ from .vocabulary import BOOKKEEPING, LIKE_KEY, RESULT, VALUE, WRITES
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 
 def written_values(guess: Guess) -> set[Any]:
@@ -27,7 +27,7 @@ def written_values(guess: Guess) -> set[Any]:
     }
 
 
-def result_fields(guess: Guess, function: str, calls: Sequence[Call]) -> list[str]:
+def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
     """Return the field with a function's result. One that also holds its argument is assigned here."""
     if "result" in guess.mapped:
         return []
@@ -57,7 +57,7 @@ def result_fields(guess: Guess, function: str, calls: Sequence[Call]) -> list[st
     return chosen
 
 
-def _holds_flags(guess: Guess, path: str, calls: Sequence[Call]) -> bool:
+def _holds_flags(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
     return are_flags(guess.answered(path, calls))
 
 
@@ -77,7 +77,7 @@ def _is_compared(guess: Guess, path: str, function: str) -> bool:
     return matches and tokens(found) <= written_values(guess)
 
 
-def _tells_match(guess: Guess, path: str, calls: Sequence[Call]) -> bool:
+def _tells_match(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
     words = (each for each in guess.answered(path, calls) if type(each) is str)
     return _holds_flags(guess, path, calls) or any(map(vocabulary.meaning_of_status, words))
 
@@ -97,7 +97,7 @@ def _is_result(guess: Guess, path: str, function: str) -> bool:
     )
 
 
-def _is_value_of_answer(guess: Guess, path: str, calls: Sequence[Call]) -> bool:
+def _is_value_of_answer(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
     """Return whether a field inside an answer is named like its value. Rust wraps that in `Ok` and `Some`."""
     name = vocabulary.last_name(path)
     is_variant = name in ("Ok", "Some") and not any(
@@ -108,7 +108,7 @@ def _is_value_of_answer(guess: Guess, path: str, calls: Sequence[Call]) -> bool:
 
 
 def _result_of_reads(
-    guess: Guess, calls: Sequence[Call], named: Sequence[str], free: Sequence[str]
+    guess: Guess, calls: Sequence[GuessedCall], named: Sequence[str], free: Sequence[str]
 ) -> list[str]:
     written, writes = written_values(guess), guess.of_kind(*WRITES)
     pieces = tuple(each for each in written if isinstance(each, str)) if "append" in guess.calls else ()

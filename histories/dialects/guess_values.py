@@ -28,7 +28,7 @@ from .vocabulary import EXPECTED, KEY, NEW, RESULT, WRITES
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 
 def guess_values(guess: Guess) -> None:
@@ -158,7 +158,7 @@ def _lacks_expected(guess: Guess, function: str) -> bool:
     )
 
 
-def _has_unread_answers(guess: Guess, calls: Sequence[Call]) -> bool:
+def _has_unread_answers(guess: Guess, calls: Sequence[GuessedCall]) -> bool:
     """Return whether reads have a field that writes lack, and that may be their result."""
     free = [path for path in guess.of_answers(guess.free()) if not vocabulary.ERROR.fits(path)]
     return any(tokens(guess.answered(path, calls)) and not writes_have(guess, path) for path in free)

@@ -34,7 +34,7 @@ from .translation import Outcomes, whole_objects
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
 ANSWERED = ("ok", "absent", "mismatch")
 MAX_OFFERED_WORDS = 3
@@ -228,7 +228,7 @@ class _Leftovers:
         is_shared = bool(self._reading.roles.get(path))
         return bool(own) and (is_shared or not is_flag) and all(side in originals for side in own)
 
-    def _sides(self, path: str, calls: Sequence[Call]) -> tuple[list[str], list[str]]:
+    def _sides(self, path: str, calls: Sequence[GuessedCall]) -> tuple[list[str], list[str]]:
         """Return the words of a field in the requests of some calls, and in their answers."""
         words = self._table.words(path)
         answers = ["" if call.answer is None else words[call.answer] for call in calls]
@@ -260,7 +260,7 @@ class _Leftovers:
             if number is not None
         }
 
-    def _says_no_more(self, path: str, call: Call) -> bool:
+    def _says_no_more(self, path: str, call: GuessedCall) -> bool:
         """Return whether a field can't change an outcome: the call timed out, or it says why that failed."""
         meaning, _, word = self._outcomes.of(call.answer, call.function)
         if meaning == "fail" and call.answer is not None:
@@ -348,7 +348,7 @@ class _Leftovers:
     def _meanings_of_words(self, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
         """Yield what each word of a field with few words may say about the calls that have it."""
         guess, words = self._guess, self._table.words(path)
-        groups: dict[tuple[str, str], list[Call]] = {}
+        groups: dict[tuple[str, str], list[GuessedCall]] = {}
         for function in functions:
             answered = set(self._answered[function])
             for call in guess.calls[function]:

@@ -16,7 +16,7 @@ from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
 from .questions import find_questions
 from .reading import ANY
-from .records import Record, Table
+from .records import LogRecord, Table
 from .stated import account_for_stated
 from .translation import Translation
 from .vocabulary import kind_of
@@ -160,7 +160,7 @@ def table_of(history: History) -> Table:
     lines = history.lines
     return Table(
         [
-            Record.of(history.source, at + 1 if lines is None else lines[at], entries[at])
+            LogRecord.of(history.source, at + 1 if lines is None else lines[at], entries[at])
             for at in sorted(entries)
         ]
     )

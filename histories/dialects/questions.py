@@ -35,9 +35,9 @@ from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .guess import Call, Guess
+    from .guess import Guess, GuessedCall
 
-Groups: TypeAlias = "dict[str, dict[str, list[Call]]]"
+Groups: TypeAlias = "dict[str, dict[str, list[GuessedCall]]]"
 """The successful calls by "read", "cas" or "write", and by their word in a field."""
 MAX_WORDS = 6
 """A field with more different words is data, unless most records lack it."""
@@ -88,7 +88,7 @@ class _Certain(NamedTuple):
     path: str
     word: str
     meaning: str
-    calls: Sequence[Call]
+    calls: Sequence[GuessedCall]
 
 
 class _Weighing:
@@ -97,7 +97,7 @@ class _Weighing:
         self._certain: list[_Certain] = []
 
     @cached_property
-    def _successful(self) -> list[Call]:
+    def _successful(self) -> list[GuessedCall]:
         outcomes = Outcomes(self._guess.table, self._guess.reading)
         calls = (call for calls in self._guess.calls.values() for call in calls)
         return [
@@ -203,7 +203,7 @@ class _Weighing:
         names_node = vocabulary.NODE_ROLE.fits(answered[0])
         return answered[0] if answered[0] in groups.get("write", {}) and not names_node else None
 
-    def _add_to_counter(self, calls: Sequence[Call]) -> bool:
+    def _add_to_counter(self, calls: Sequence[GuessedCall]) -> bool:
         results = (self._guess.value_of("result", read) for read in self._guess.of_kind("read"))
         return all(vocabulary.kind_of(call.function) == "add" for call in calls) and any(
             type(result) is int for result in results
@@ -236,7 +236,7 @@ class _Weighing:
                 if is_suggested or evidence > 0 or meaning == "absent":
                     yield log(first * (TOLD_FACTOR if is_told else 1)) + evidence, word, meaning
 
-    def _found_value(self, read: Call) -> bool:
+    def _found_value(self, read: GuessedCall) -> bool:
         """Return whether a read is seen. If its result isn't empty, that needs no look at other calls."""
         results = (
             self._guess.answered(path, [read])[0] for path in self._guess.fields_of("result", read.function)
@@ -258,7 +258,11 @@ class _Weighing:
         return groups
 
     def _evidence(
-        self, kind: str, calls: Sequence[Call], others: Sequence[Call], reads: Sequence[Call]
+        self,
+        kind: str,
+        calls: Sequence[GuessedCall],
+        others: Sequence[GuessedCall],
+        reads: Sequence[GuessedCall],
     ) -> Iterator[tuple[str, float]]:
         """Yield each meaning that a group may have, with the logarithm of the evidence for it."""
         effects, rest = Counter(map(self._effects.of, calls)), Counter(map(self._effects.of, others))
@@ -322,7 +326,7 @@ def _are_rare_texts(values: Sequence[Any]) -> bool:
     return len(present) <= RARE * len(values) and all(type(each) is str for each in present)
 
 
-def _are_slow(calls: Sequence[Call], others: Sequence[Call]) -> bool:
+def _are_slow(calls: Sequence[GuessedCall], others: Sequence[GuessedCall]) -> bool:
     lengths = sorted(call.end - call.start for call in others)
     return (
         len(lengths) > MAX_WORDS
@@ -330,7 +334,9 @@ def _are_slow(calls: Sequence[Call], others: Sequence[Call]) -> bool:
     )
 
 
-def alternative_for(guess: Guess, path: str, word: str, meaning: str, calls: Sequence[Call]) -> Alternative:
+def alternative_for(
+    guess: Guess, path: str, word: str, meaning: str, calls: Sequence[GuessedCall]
+) -> Alternative:
     """Return the reading in which a word of a field has a meaning for the functions of some calls."""
     name, functions = guess.table.short_name(path), sorted({call.function for call in calls})
     having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")
@@ -347,7 +353,7 @@ def alternative_for(guess: Guess, path: str, word: str, meaning: str, calls: Seq
     return Alternative(f"{subject} {having} {what}", choice, only_excuses=meaning == "info")
 
 
-def _ask_for_token(guess: Guess, function: str, calls: Sequence[Call]) -> None:
+def _ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
     """Ask whether a number that comes with each lock, and mostly rises, is a fencing token."""
     for path in guess.free(None, function):
         numbers = [each for each in guess.answered(path, calls) if each is not None]

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ..history import History
-    from .records import Record
+    from .records import LogRecord
 
 OF_LINES = ("jsonl", "log", "csv", "edn")
 """The formats in which a record usually is a line."""
@@ -57,7 +57,7 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
         ]
     has_several = len({source for source, _ in places}) > 1
 
-    def line_of(record: Record) -> str:
+    def line_of(record: LogRecord) -> str:
         text = texts.get((record.source, record.line), "")
         text = text if text and text.count("{") == text.count("}") else as_json(record)
         name = f"{Path(record.source).name}:" * has_several
@@ -82,7 +82,7 @@ def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:
     return found
 
 
-def as_json(record: Record) -> str:
+def as_json(record: LogRecord) -> str:
     """Return a record without the columns that repeat the parts of its objects and lists."""
     fields = record.fields
     whole = {name for name, value in fields.items() if isinstance(value, dict | list)}

@@ -36,7 +36,7 @@ FLAG_WORDS = {"true": "true", "yes": "true", "t": "true", "false": "false", "no"
 """Texts that may be flags, as psql and people write them."""
 
 
-class Record(NamedTuple):
+class LogRecord(NamedTuple):
     """An object or a row, with its fields by path."""
 
     source: str
@@ -46,7 +46,7 @@ class Record(NamedTuple):
     """The text of the cells that may be strings; see `readers/spellings.py`."""
 
     @classmethod
-    def of(cls, source: str, line: int, entry: Mapping[str, Any]) -> Record:
+    def of(cls, source: str, line: int, entry: Mapping[str, Any]) -> LogRecord:
         fields: dict[str, Any] = {}
         _open(entry, "", fields)
         return cls(source, line, fields, getattr(entry, "spellings", {}))
@@ -114,7 +114,7 @@ def is_empty(value: Any) -> bool:
 class Table:
     """Records by number, and their fields as columns."""
 
-    def __init__(self, records: Sequence[Record]) -> None:
+    def __init__(self, records: Sequence[LogRecord]) -> None:
         self.records = records
         layouts = dict.fromkeys(tuple(record.fields) for record in records)
         self.paths = list(dict.fromkeys(path for layout in layouts for path in layout))

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from .reading import Reading
-    from .records import Record, Table
+    from .records import LogRecord, Table
 
 Said: TypeAlias = tuple[str, str, str]
 """A meaning, with the field and the word that have it."""
@@ -172,7 +172,7 @@ class Translation:
             self._layouts[function] = _layout_of(self._table, self._reading, function)
         return self._layouts[function]
 
-    def _values(self, record: Record, layout: _Layout, meaning: str) -> dict[str, Any]:
+    def _values(self, record: LogRecord, layout: _Layout, meaning: str) -> dict[str, Any]:
         fields, own, found = record.fields, layout.fields, {}
         if key := own["key"]:
             parts = [fields.get(path) for path in key]
@@ -192,7 +192,7 @@ class Translation:
             found["result"] = next((fields[path] for path in answers if fields.get(path) is not None), None)
         return found
 
-    def _spellings(self, record: Record, function: str) -> dict[str, str]:
+    def _spellings(self, record: LogRecord, function: str) -> dict[str, str]:
         own, texts = self._layout(function).fields, record.spellings
         names = {
             "process": "client",
@@ -207,7 +207,7 @@ class Translation:
             if len(own[role]) == 1 and own[role][0] in texts
         }
 
-    def _remark_on_skipped(self, skipped: list[tuple[Record, bool]]) -> str:
+    def _remark_on_skipped(self, skipped: list[tuple[LogRecord, bool]]) -> str:
         roles = ("client", "function", "event", "key", "argument", "result", "start", "end")
         telling = {
             path for layout in self._layouts.values() for role in roles for path in layout.fields[role]
@@ -326,7 +326,7 @@ class Translation:
         whole = _object(record, layout.answer) if is_answered else None
         return Entry(row.line, Translated(entry, _unread(record, layout, "entry"), whole))
 
-    def _answer(self, row: Row, record: Record, meaning: str, *, is_outcome: bool) -> dict[str, Any]:
+    def _answer(self, row: Row, record: LogRecord, meaning: str, *, is_outcome: bool) -> dict[str, Any]:
         """Return the type of a completion with its value."""
         kind, versions = vocabulary.kind_of(row.function), self._layout(row.function).fields["version"]
         result = None if meaning == "absent" or (is_outcome and not row.is_read) else row.fields.get("result")
@@ -381,12 +381,12 @@ def _scaled(stamp: float, size: int) -> float:
     return whole * size + round((stamp - whole) * size)
 
 
-def _object(record: Record, path: str | None) -> Any:
+def _object(record: LogRecord, path: str | None) -> Any:
     value = None if path is None else record.fields.get(path)
     return value if isinstance(value, dict) else None
 
 
-def _unread(record: Record, layout: _Layout, part: str) -> dict[Field, Any]:
+def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
     """Return the fields without a role. Those beside the request and the answer count as `part`."""
     fields, unread = record.fields, {}
     for field in layout.unread:

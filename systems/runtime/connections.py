@@ -71,7 +71,7 @@ MAX_REASON_CHARS = 200
 """The most characters of a reason that are logged, since it may contain untrusted text."""
 
 
-class Link:
+class PeerLink:
     """The link to one peer. Times are steady nanoseconds.
 
     `due` is the next time to call `tend`: to connect, to abandon a hanging attempt, or to mark the connection
@@ -141,7 +141,7 @@ class Links:
     """All links to peers."""
 
     def __init__(self, sockets: Sockets, me: str, peers: Mapping[str, tuple[str, int]], token: str) -> None:
-        self._links = {peer: Link(sockets, me, peer, address, token) for peer, address in peers.items()}
+        self._links = {peer: PeerLink(sockets, me, peer, address, token) for peer, address in peers.items()}
 
     def keep_early(self) -> None:
         """Make each link buffer the messages sent before its first connection, instead of dropping them."""

@@ -216,7 +216,7 @@ def _sync_directory(directory: Path) -> None:
         os.close(descriptor)
 
 
-class Outcome(NamedTuple):
+class PowerCutOutcome(NamedTuple):
     """The result of a power cut: unsynced bytes, how many were kept, and whether a record was torn."""
 
     unsynced: int
@@ -276,7 +276,7 @@ def materialise(directory: Path) -> int:
     return _settle(directory, len).kept
 
 
-def cut(directory: Path, seed: int, tear: bool | None = None) -> Outcome:
+def cut(directory: Path, seed: int, tear: bool | None = None) -> PowerCutOutcome:
     """Write a seeded prefix of the unsynced bytes of a dead node to its log, as a power cut would.
 
     With `tear` the prefix ends inside a record's JSON, if any record is pending. `tear=False` keeps only
@@ -285,24 +285,24 @@ def cut(directory: Path, seed: int, tear: bool | None = None) -> Outcome:
     return _settle(directory, lambda data: _prefix(data, random.Random(seed), tear))
 
 
-def _settle(directory: Path, choose: Callable[[bytes], int]) -> Outcome:
+def _settle(directory: Path, choose: Callable[[bytes], int]) -> PowerCutOutcome:
     """Durably append the chosen prefix of the pending bytes to the log, and discard the rest."""
     try:
         descriptor = os.open(directory / PENDING, os.O_RDWR | os.O_CLOEXEC)
     except FileNotFoundError:
-        return Outcome(0, 0, torn=False)
+        return PowerCutOutcome(0, 0, torn=False)
     try:
         header = memoryview(os.pread(descriptor, HEADER_BYTES, 0))
         length, offset = header.cast("Q") if len(header) == HEADER_BYTES else (0, 0)
         if length == 0:
-            return Outcome(0, 0, torn=False)
+            return PowerCutOutcome(0, 0, torn=False)
         data = os.pread(descriptor, length, HEADER_BYTES)
         kept = choose(data)
         _write_tail(directory / LOG, offset, data[:kept])
         os.pwrite(descriptor, bytes(8), 0)
     finally:
         os.close(descriptor)
-    return Outcome(len(data), kept, torn=kept > 0 and data[kept - 1 : kept] != b"\n")
+    return PowerCutOutcome(len(data), kept, torn=kept > 0 and data[kept - 1 : kept] != b"\n")
 
 
 def _write_tail(log: Path, offset: int, data: bytes) -> None:

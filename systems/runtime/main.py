@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
 
-class Journal:
+class NodeLog:
     """The node's human-readable log: lines on standard error, with wall time and name."""
 
     def __init__(self) -> None:
@@ -47,7 +47,7 @@ def main() -> int:
     """Run one incarnation of a node and return the exit status."""
     signal.signal(signal.SIGTERM, _ended)
     signal.signal(signal.SIGINT, _ended)
-    journal = Journal()
+    journal = NodeLog()
     control = Control(os.dup(0), os.dup(1), journal)
     os.dup2(2, 1)  # a node's prints go to its log, never to the control channel
     sys.stdout = sys.stderr
@@ -76,7 +76,7 @@ def _say(write: Callable[[Any], None], what: object) -> None:
         write(what)
 
 
-def _prepare(control: Control, journal: Journal) -> Runtime:
+def _prepare(control: Control, journal: NodeLog) -> Runtime:
     if stat.S_ISREG(os.fstat(control.commands).st_mode):
         raise ConfigError("Standard input is a file; a node reads its commands from a pipe or a terminal.")
     config = read_config(control.first_line())

@@ -7,10 +7,10 @@ import pytest
 
 from splitbrain.campaign.baseline import keep_baseline
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal
+from splitbrain.campaign.journal import CampaignJournal
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 PLAN = """
@@ -31,11 +31,11 @@ def night(tmp_path):
     def night(day, throughput, latency=20.0):
         opened = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW + dt.timedelta(days=day))
         fixed = {"system": "kv", "backend": "local", "seed": 0, "started": NOW.isoformat()}
-        with Journal(opened.folder) as journal:
-            journal.append(Run(number=1, verdict="invalid", **fixed))
+        with CampaignJournal(opened.folder) as journal:
+            journal.append(RunResult(number=1, verdict="invalid", **fixed))
             for place in range(40):
                 measured = {"throughput": throughput * random.gauss(1, 0.03), "p99": latency}
-                journal.append(Run(number=2 * place, verdict="valid", measured=measured, **fixed))
+                journal.append(RunResult(number=2 * place, verdict="valid", measured=measured, **fixed))
         return opened, summarise(opened, NOW.date())
 
     return night

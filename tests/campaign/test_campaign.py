@@ -15,11 +15,11 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.campaign.execute import keep_record, open_campaign
-from splitbrain.campaign.journal import Journal, read_runs
+from splitbrain.campaign.journal import CampaignJournal, read_runs
 from splitbrain.main import main
 from splitbrain.runner.unfinished import await_runs, runs_in
 from splitbrain.store.directory import create_run, is_run
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 from splitbrain.web.site import Site
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
@@ -161,7 +161,7 @@ def test_a_campaign_that_was_cut_short_is_left_if_its_plan_has_changed(tmp_path,
     plan = tmp_path / "night.toml"
     plan.write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')
     first = open_campaign(plan, Path("store"), NOW)
-    with Journal(first.folder):
+    with CampaignJournal(first.folder):
         keep_record(first)
     assert open_campaign(plan, Path("store"), NOW).goes_on
     plan.write_text('runs = 2\n[[tests]]\nsystem = "kv"\n')
@@ -177,9 +177,11 @@ def test_campaigns_on_two_days_share_no_seed(tmp_path):
     plan.write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')
     first, second = (open_campaign(plan, tmp_path / "store", NOW + dt.timedelta(days=day)) for day in (0, 1))
     assert second.record.first - first.record.first == 1_000_000
-    with Journal(first.folder) as journal:
+    with CampaignJournal(first.folder) as journal:
         keep_record(first)
-        journal.append(Run(number=0, system="kv", backend="sim", started="", seed=second.record.first + 7))
+        journal.append(
+            RunResult(number=0, system="kv", backend="sim", started="", seed=second.record.first + 7)
+        )
     again = open_campaign(plan, tmp_path / "store", NOW + dt.timedelta(days=1))
     assert again.goes_on
     keep_record(first._replace(record=replace(first.record, ended="then")))
@@ -213,7 +215,9 @@ def read_numbers(tmp_path):
 
 
 def test_a_journal_repeats_a_state_only_for_a_run_with_a_lower_number(tmp_path):
-    with Journal(tmp_path) as journal:
+    with CampaignJournal(tmp_path) as journal:
         for number, states in [(2, (7,)), (3, (7, 8)), (1, (7,))]:
-            journal.append(Run(number=number, system="kv", backend="sim", seed=0, started="", states=states))
+            journal.append(
+                RunResult(number=number, system="kv", backend="sim", seed=0, started="", states=states)
+            )
     assert [each.states for each in read_runs(tmp_path)] == [(7,), (8,), (7,)]

@@ -5,10 +5,10 @@ from collections import Counter
 import pytest
 
 from splitbrain.campaign import plan
-from splitbrain.campaign.journal import Journal, read_runs
+from splitbrain.campaign.journal import CampaignJournal, read_runs
 from splitbrain.campaign.schedule import Schedule
 from splitbrain.errors import UsageError
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 
 SIMULATED = plan.Test(system="raft", on="sim")
 REAL = plan.Test(system="raft", on="local", numbers=(("time_limit", 10),))
@@ -20,7 +20,7 @@ class Night:
 
     def __init__(self, *tests, seconds=1.0, verdict="valid", **budget):
         self.now, self.seconds, self.verdict = 0.0, seconds, verdict
-        budgets = plan.Plan(tests=(plan.Entry(system="raft"),), **budget)
+        budgets = plan.CampaignPlan(tests=(plan.Entry(system="raft"),), **budget)
         self.schedule = Schedule(tests, budgets, 2, 1, lambda: self.now)
         self.done = []
 
@@ -35,7 +35,7 @@ class Night:
 
     def over(self, number, **more):
         self.done.append(number)
-        run = Run(
+        run = RunResult(
             number=number,
             system="raft",
             backend="sim",
@@ -85,18 +85,18 @@ def test_what_was_done_before_is_not_done_again():
 
 
 def test_two_processes_cannot_carry_out_one_campaign(tmp_path):
-    with Journal(tmp_path), pytest.raises(UsageError, match="in use by another process"):
-        Journal(tmp_path)
+    with CampaignJournal(tmp_path), pytest.raises(UsageError, match="in use by another process"):
+        CampaignJournal(tmp_path)
 
 
 def test_a_line_that_was_cut_off_is_a_run_that_is_not_over(tmp_path):
-    run = Run(number=1, system="raft", backend="sim", seed=0, started="")
-    with Journal(tmp_path) as journal:
+    run = RunResult(number=1, system="raft", backend="sim", seed=0, started="")
+    with CampaignJournal(tmp_path) as journal:
         journal.append(run)
         journal.append(run)
     path = tmp_path / "runs.jsonl"
     path.write_bytes(path.read_bytes()[:-9])
     assert len(list(read_runs(tmp_path))) == 1
-    with Journal(tmp_path) as journal:
+    with CampaignJournal(tmp_path) as journal:
         journal.append(run)
     assert len(list(read_runs(tmp_path))) == 2

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal, fold_journal
+from splitbrain.campaign.journal import CampaignJournal, fold_journal
 from splitbrain.campaign.summary import summarise
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
@@ -17,7 +17,7 @@ from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.search.extent import LEAST_RUNS
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'
@@ -39,14 +39,14 @@ def conclude(tmp_path):
         path, store = tmp_path / "night.toml", tmp_path / "store"
         path.write_text(f'runs = 9\n[[tests]]\nsystem = "raft"\n{plan}')
         opened = open_campaign(path, store, NOW)
-        with Journal(opened.folder) as journal:
+        with CampaignJournal(opened.folder) as journal:
             for place, run in enumerate([{"verdict": canary}, *runs]):
                 number = 1 if place == 0 else 2 * place
                 failed = run if isinstance(run, tuple) else ()
                 fields = keep(store, f"raft/night-{number}", failed, needs) if failed else run
                 seed = opened.record.first + place
                 fixed = {"system": "raft", "backend": "sim", "seed": seed, "started": NOW.isoformat()}
-                journal.append(Run(number=number, **fixed, **fields))
+                journal.append(RunResult(number=number, **fixed, **fields))
         before(store)
         return summarise(opened, NOW.date())
 

@@ -8,7 +8,7 @@ import pytest
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.replay.file import write_replay
 from splitbrain.replay.replay import record
-from splitbrain.spec.run_spec import Operation, Place, RunSpec
+from splitbrain.spec.run_spec import Place, RunSpec, ScriptedOperation
 
 sys.path.append(str(Path(__file__).parents[1] / "simulation"))
 from planted import REFERENCE, git, plant
@@ -31,7 +31,10 @@ def with_replay(planted):
         plan=Plan(1, 0.4, 0.0, (CUT,)),
         patience=0.0,
         concurrency=2,
-        operations=(Operation(0, 0, "write", "k0", 1), Operation(300_000_000, 1, "read", "k0")),
+        operations=(
+            ScriptedOperation(0, 0, "write", "k0", 1),
+            ScriptedOperation(300_000_000, 1, "read", "k0"),
+        ),
     )
     write_replay(planted.path / "lost-write.json", record(case))
     return planted

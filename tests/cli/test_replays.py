@@ -13,7 +13,7 @@ from splitbrain.plugins import registry
 from splitbrain.replay.file import write_replay
 from splitbrain.replay.replay import record
 from splitbrain.spec.record import RunRecord, read_record, write_record
-from splitbrain.spec.run_spec import Operation, RunSpec, places
+from splitbrain.spec.run_spec import RunSpec, ScriptedOperation, places
 from splitbrain.store.directory import RunDirectory
 from splitbrain.systems.kv import KvSystem
 
@@ -29,9 +29,9 @@ LOST_WRITE = RunSpec(
     patience=0.0,
     concurrency=2,
     operations=(
-        Operation(0, 0, "write", "k0", 1),
-        Operation(300_000_000, 1, "read", "k0"),
-        Operation(310_000_000, 1, "read", "k1"),
+        ScriptedOperation(0, 0, "write", "k0", 1),
+        ScriptedOperation(300_000_000, 1, "read", "k0"),
+        ScriptedOperation(310_000_000, 1, "read", "k1"),
     ),
 )
 

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from splitbrain.campaign import summary as campaign_summary
 from splitbrain.campaign.execute import open_campaign
-from splitbrain.campaign.journal import Journal
+from splitbrain.campaign.journal import CampaignJournal
 from splitbrain.campaign.matrix import searches as matrix_searches
 from splitbrain.campaign.matrix import summary as matrix_summary
 from splitbrain.campaign.matrix.matrix import Column, searches
@@ -32,12 +32,12 @@ from splitbrain.search.explore import explore
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.real import space as real_space
-from splitbrain.search.real.cases import Case
+from splitbrain.search.real.cases import RealCase
 from splitbrain.search.real.search import CaseRun, Progress
 from splitbrain.search.real.verdict import verdict_of as verdict_of_real
 from splitbrain.search.task import Task
 from splitbrain.search.verdict import verdict_of, verdict_of_crashes
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 from splitbrain.sweep.grid import Crash, Experiment, Grid, Result
 from splitbrain.sweep.verdict import verdict_of_sweep
 
@@ -56,7 +56,7 @@ class Defect:
     bugs: tuple = ()
 
     def run(self, seed):
-        return Run(
+        return RunResult(
             system="kv", started="", seed=seed, **{"verdict": "valid", "functions": SERVED, **self.fields}
         )
 
@@ -100,7 +100,9 @@ def every_crash(defect, _monkeypatch, _folder):
 
 def real_runs(defect):
     space = real_space.open_space(RunOptions("kv", on="local", faults=(), bugs=defect.bugs))
-    cases = [Case(run.seed, space.workloads[0], next(iter(space.rooms)), {}, False) for run in defect.runs]
+    cases = [
+        RealCase(run.seed, space.workloads[0], next(iter(space.rooms)), {}, False) for run in defect.runs
+    ]
     case_runs = [CaseRun(case, None, run, 1.0) for case, run in zip(cases, defect.runs, strict=True)]
     return space, Progress(case_runs, interrupted=defect.is_interrupted)
 
@@ -127,8 +129,8 @@ def campaign(defect, _monkeypatch, folder):
     bug = f'bug = "{BUG}"\n' if defect.bugs else ""
     (folder / "night.toml").write_text(f'runs = 9\n[[tests]]\nsystem = "kv"\nfaults = "kill"\n{bug}')
     opened = open_campaign(folder / "night.toml", folder / "store", NOW)
-    with Journal(opened.folder) as journal:
-        journal.append(Run(number=1, system="kv", started="", verdict="invalid"))  # the canary
+    with CampaignJournal(opened.folder) as journal:
+        journal.append(RunResult(number=1, system="kv", started="", verdict="invalid"))  # the canary
         for run in defect.runs:
             journal.append(replace(run, number=2 * run.seed))
     return campaign_summary.summarise(opened, NOW.date(), interrupted=defect.is_interrupted)["valid"] is True

@@ -26,7 +26,7 @@ def named(heading):
         ("field of the plan", Plan),
         ("field of a fault", PlannedFault),
         ("field of `when`", Trigger),
-        ("## A campaign file", campaigns.Plan),
+        ("## A campaign file", campaigns.CampaignPlan),
         ("Each `[[tests]]` table", campaigns.Entry),
     ],
 )

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.search.conformance import check_conformance
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import repeats
 
@@ -62,7 +62,7 @@ def test_the_shrunk_run_fails_because_of_the_line_that_the_page_names(python):
 @pytest.mark.slow
 def test_the_search_finds_the_lost_write_and_its_runs_repeat():
     pytest.importorskip("pysyncobj")
-    task = plan_campaign(f"{EXAMPLES}/pysyncobj_kv.py:PySyncObj", (), Limits(workload="register"), sample=0)
+    task = search_task(f"{EXAMPLES}/pysyncobj_kv.py:PySyncObj", (), Limits(workload="register"), sample=0)
     (found,) = explore(task, seeds=2000).findings
     assert found.kinds == ("LIN",)
     assert repeats(task, found.seed) is None
@@ -86,9 +86,9 @@ def test_etcds_raft_conforms_repeats_and_passes_until_it_sends_before_it_persist
     )
     system = f"{folder}/system.py:EtcdRaft"
     assert all(each.held for each in check_conformance(system, runs=2))
-    buggy = explore(plan_campaign(system, ("send-before-persist",), Limits(), sample=0), seeds=100)
+    buggy = explore(search_task(system, ("send-before-persist",), Limits(), sample=0), seeds=100)
     seed = buggy.findings[0].seed
-    task = plan_campaign(system, (), Limits(), sample=0)
+    task = search_task(system, (), Limits(), sample=0)
     assert repeats(task, seed) is None
     control = explore(task, seeds=max(25, seed + 1))
     assert not control.findings

@@ -11,7 +11,7 @@ from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
 from splitbrain.judging.rules.hits import misses
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.workers import judge_workers
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 from splitbrain.verdict import conclude
 
 from .stories import CONFLICT, ROT, WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
@@ -234,7 +234,7 @@ def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_wor
     ("gate", "suspicious"), [("protocol-moved", ()), ("faults-ended", ("did-not-serve",))]
 )
 def test_the_journal_of_an_earlier_release_has_its_causes_in_words(gate, suspicious):
-    run = Run(system="kv", started="", reason=f"2 of 13 sanity checks failed (triggers-fired, {gate}).")
+    run = RunResult(system="kv", started="", reason=f"2 of 13 sanity checks failed (triggers-fired, {gate}).")
     assert Undecided.of(run).suspicious == suspicious
 
 

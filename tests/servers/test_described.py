@@ -13,8 +13,8 @@ import pytest
 from splitbrain.errors import UsageError
 from splitbrain.plugins import allowed_code, registry
 from splitbrain.servers import Failed
-from splitbrain.servers.described.calls import Reply, Session, UnclearAnswerError, interpret
-from splitbrain.servers.described.form import Answer, Call
+from splitbrain.servers.described.calls import DescribedSession, Reply, UnclearAnswerError, interpret
+from splitbrain.servers.described.form import Answer, CallTable
 
 DOCS = Path(__file__).parents[2] / "docs"
 HOSTILE = """a b'"; touch hit $(touch hit) `touch hit` ${key} &/?#%+\\\n\u00e9"""
@@ -38,8 +38,8 @@ def loaded(tmp_path, text, encoding="utf-8"):
 
 def test_a_key_is_one_argument_whatever_it_contains(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    call = Call(run="""sh -c 'printf %s "$#:$1"' sh key=${key}""", value="(?s)(.*)")
-    assert Session({}, 30).perform(call, key=HOSTILE) == f"1:key={HOSTILE}"
+    call = CallTable(run="""sh -c 'printf %s "$#:$1"' sh key=${key}""", value="(?s)(.*)")
+    assert DescribedSession({}, 30).perform(call, key=HOSTILE) == f"1:key={HOSTILE}"
     assert not list(tmp_path.iterdir())
 
 
@@ -70,8 +70,8 @@ def echo():
     ],
 )
 def test_keys_and_values_are_encoded_for_their_place_in_a_request(echo, body, headers, decode):
-    call = Call(post="http://${address}:${port}/kv/${key}", body=body, headers=headers, value="(.*)")
-    session = Session({"address": "127.0.0.1", "port": echo}, 30)
+    call = CallTable(post="http://${address}:${port}/kv/${key}", body=body, headers=headers, value="(.*)")
+    session = DescribedSession({"address": "127.0.0.1", "port": echo}, 30)
     path, sent = session.perform(call, key=HOSTILE, value=HOSTILE)
     session.close()
     assert [unquote(each) for each in path.split("/")] == ["", "kv", HOSTILE]
@@ -82,15 +82,19 @@ def test_what_was_never_sent_has_failed_and_what_timed_out_is_unknown():
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         with pytest.raises(Failed, match="no connection"):
-            Session({}, 30).perform(Call(get=f"http://127.0.0.1:{closed.getsockname()[1]}/", ok=""))
+            DescribedSession({}, 30).perform(
+                CallTable(get=f"http://127.0.0.1:{closed.getsockname()[1]}/", ok="")
+            )
     with pytest.raises(Failed, match="can't be run"):
-        Session({}, 30).perform(Call(run="/nowhere/cli", ok=""))
+        DescribedSession({}, 30).perform(CallTable(run="/nowhere/cli", ok=""))
     with pytest.raises(TimeoutError):
-        Session({}, 0.05).perform(Call(run=[sys.executable, "-c", "import time; time.sleep(60)"], ok=""))
+        DescribedSession({}, 0.05).perform(
+            CallTable(run=[sys.executable, "-c", "import time; time.sleep(60)"], ok="")
+        )
 
 
-READ = Call(value=r"v=(\w+)", absent=Answer(status=404), failed=Answer("no leader", 503))
-CAS = Call(ok="yes", refused="no")
+READ = CallTable(value=r"v=(\w+)", absent=Answer(status=404), failed=Answer("no leader", 503))
+CAS = CallTable(ok="yes", refused="no")
 
 
 @pytest.mark.parametrize(
@@ -105,10 +109,10 @@ CAS = Call(ok="yes", refused="no")
         (CAS, 200, "yes", True),
         (CAS, 200, "no", False),
         (CAS, 200, "yes and no", UnclearAnswerError),
-        (Call(value="(.+)", decode="base64"), 200, "MTI=", 12),
-        (Call(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "[1, 2]", [1, 2]),
-        (Call(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "[]", []),
-        (Call(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "error 42", UnclearAnswerError),
+        (CallTable(value="(.+)", decode="base64"), 200, "MTI=", 12),
+        (CallTable(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "[1, 2]", [1, 2]),
+        (CallTable(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "[]", []),
+        (CallTable(ok=r"^\[.*\]$", values=r"(\d+)"), 200, "error 42", UnclearAnswerError),
     ],
 )
 def test_an_answer_means_what_exactly_one_pattern_says(call, status, text, result):

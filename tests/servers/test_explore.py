@@ -14,10 +14,10 @@ from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.random_cases import RandomCases, case_of
-from splitbrain.search.real.search import Budget, CaseRun, Progress, Search
+from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 from splitbrain.support.log_lines import kind_of
 
 from .test_runs import splitbrain, variant
@@ -163,7 +163,7 @@ def test_only_servers_with_a_leader_are_tried_with_five_nodes(etcd):
 
 def test_a_search_says_at_the_start_if_one_run_may_outlast_its_time(etcd, tmp_path):
     warnings = [
-        Search(etcd, tmp_path, Budget(seconds), 0).warning_about_time() for seconds in (15, 300, None)
+        RealSearch(etcd, tmp_path, Budget(seconds), 0).warning_about_time() for seconds in (15, 300, None)
     ]
     assert [bool(each) for each in warnings] == [True, False, False]
 
@@ -171,9 +171,9 @@ def test_a_search_says_at_the_start_if_one_run_may_outlast_its_time(etcd, tmp_pa
 @pytest.mark.cluster
 @pytest.mark.slow
 def test_a_run_that_outlasts_the_time_of_its_search_is_cut_off(tmp_path, monkeypatch):
-    monkeypatch.setattr(Search, "warning_about_time", lambda _self: "")
+    monkeypatch.setattr(RealSearch, "warning_about_time", lambda _self: "")
     space = open_space(RunOptions(f"{TOY}:Toy", "local", faults=("kill",)))
-    progress = Search(space, tmp_path, Budget(0.1), 0).run(lambda _progress: False)
+    progress = RealSearch(space, tmp_path, Budget(0.1), 0).run(lambda _progress: False)
     assert (progress.cut_off, progress.case_runs) == (1, [])
     assert verdict_of(space, progress, 0)["valid"] == "unknown"
 
@@ -204,7 +204,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         return CaseRun(
             case,
             case.plan(space),
-            Run(system="toy", started="", seed=case.seed, verdict=word, reason="It was slow."),
+            RunResult(system="toy", started="", seed=case.seed, verdict=word, reason="It was slow."),
             1.0,
         )
 

@@ -2,7 +2,7 @@
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.plugins import registry
-from splitbrain.spec.run_spec import Operation, RunSpec, places
+from splitbrain.spec.run_spec import RunSpec, ScriptedOperation, places
 
 MILLISECOND = 1_000_000
 
@@ -32,7 +32,7 @@ STALE_READ = spec(
     concurrency=6,
     # Whoever leads: while one client of each node writes, another one reads.
     operations=tuple(
-        Operation(at * MILLISECOND, thread, f, "k0", value)
+        ScriptedOperation(at * MILLISECOND, thread, f, "k0", value)
         for at, thread, f, value in [
             *((900, thread, "write", thread + 1) for thread in range(3)),
             *((at, thread, "write", 10 * at + thread) for at in range(1300, 1900, 50) for thread in range(3)),
@@ -55,8 +55,8 @@ LOST_WRITE = spec(
     patience=0.0,
     concurrency=2,
     operations=(
-        Operation(0, 0, "write", "k0", 1),
-        Operation(300 * MILLISECOND, 1, "read", "k0"),
+        ScriptedOperation(0, 0, "write", "k0", 1),
+        ScriptedOperation(300 * MILLISECOND, 1, "read", "k0"),
     ),
 )
 """A write is acknowledged before it is on the disk, and the power fails."""

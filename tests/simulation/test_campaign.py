@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.conclusion.tally import Undecided
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, Vocabulary
@@ -14,19 +14,19 @@ from splitbrain.search.tally import SearchResult
 from splitbrain.search.task import Task, repeats
 from splitbrain.search.verdict import judge, verdict_of
 from splitbrain.simulation.simulate import simulate
-from splitbrain.store.run_journals import Run
+from splitbrain.store.run_journals import RunResult
 
 DOUBTFUL, UNFAITHFUL = (Path(__file__).with_name(f"{name}.py") for name in ("doubtful", "unfaithful"))
 
 
 @pytest.fixture(scope="module")
 def kv():
-    return plan_campaign("kv", (), Limits(), sample=4)
+    return search_task("kv", (), Limits(), sample=4)
 
 
 @pytest.fixture(scope="module")
 def broken():
-    return plan_campaign("kv", ("ack-before-sync",), Limits(), sample=4)
+    return search_task("kv", ("ack-before-sync",), Limits(), sample=4)
 
 
 def test_a_campaign_runs_the_seeds_that_it_was_given(kv):
@@ -40,7 +40,9 @@ def test_a_campaign_runs_the_seeds_that_it_was_given(kv):
 
 
 def failed(seed, **broken):
-    return Run(system="kv", started="", seed=seed, verdict="invalid", kinds=tuple(broken), broken=broken)
+    return RunResult(
+        system="kv", started="", seed=seed, verdict="invalid", kinds=tuple(broken), broken=broken
+    )
 
 
 def test_a_search_for_a_seeded_bug_goes_on_past_what_doesn_t_detect_it(broken, monkeypatch):
@@ -169,7 +171,7 @@ def test_it_ends_when_its_time_is_up(kv):
 @pytest.mark.parametrize("fault", ["kill@participant", "partition@coordinator/participant"])
 @pytest.mark.slow
 def test_a_fault_with_an_aim_hits_nothing_else(fault):
-    task = plan_campaign("two-phase-commit", (), Limits(faults=(fault,)), sample=0)
+    task = search_task("two-phase-commit", (), Limits(faults=(fault,)), sample=0)
     space, hit = task.space(), set()
     for seed in range(20):
         case = draw(space, seed)

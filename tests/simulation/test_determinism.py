@@ -11,7 +11,7 @@ from splitbrain.plugins import registry
 from splitbrain.simulation.determinism import compare_traces
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
-from splitbrain.spec.run_spec import Operation
+from splitbrain.spec.run_spec import ScriptedOperation
 
 from .failing_cases import spec
 
@@ -117,7 +117,7 @@ def test_state_outside_a_node_is_named_with_the_line_that_changes_it(bug, name, 
 
 @pytest.mark.slow
 def test_state_outside_a_node_is_told_even_if_this_run_does_not_show_it():
-    writes = tuple(Operation(number * 10**7, 0, "write", "k0", number) for number in range(5))
+    writes = tuple(ScriptedOperation(number * 10**7, 0, "write", "k0", number) for number in range(5))
     case = replace(CASE, bugs=("module",), concurrency=1, operations=writes)
     divergence = compare_traces(case, hash_seeds=("1",))
     assert divergence.here == divergence.there

@@ -17,7 +17,7 @@ from splitbrain.simulation.edits import (
 )
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
-from splitbrain.spec.run_spec import Operation
+from splitbrain.spec.run_spec import ScriptedOperation
 
 from .failing_cases import STALE_READ, spec
 
@@ -49,7 +49,9 @@ CASE = spec(
         ),
     ),
     concurrency=10,
-    operations=tuple(Operation(thread * SECOND // 2, thread, "write", "k1", thread) for thread in range(10)),
+    operations=tuple(
+        ScriptedOperation(thread * SECOND // 2, thread, "write", "k1", thread) for thread in range(10)
+    ),
     overrides=(
         Override(Address("n1", "n2", "vote", 0), None),
         Override(Address("n5", "n3", "vote", 1), 7),
@@ -103,10 +105,10 @@ def test_what_comes_after_a_gap_moves_up_together():
 
 def test_keys_and_values_are_numbered_as_they_appear_and_stay_apart():
     operations = (
-        Operation(0, 0, "write", "k9", 70),
-        Operation(1, 0, "cas", "k9", [70, 31]),
-        Operation(2, 0, "write", "k2", 31),
-        Operation(3, 0, "read", "k9", None),
+        ScriptedOperation(0, 0, "write", "k9", 70),
+        ScriptedOperation(1, 0, "cas", "k9", [70, 31]),
+        ScriptedOperation(2, 0, "write", "k2", 31),
+        ScriptedOperation(3, 0, "read", "k9", None),
     )
     plain = plain_values(replace(CASE, operations=operations))
     assert [(each.key, each.value) for each in plain.operations] == [
@@ -119,8 +121,8 @@ def test_keys_and_values_are_numbered_as_they_appear_and_stay_apart():
 
 def test_what_is_inside_a_transaction_keeps_its_names():
     operations = (
-        Operation(0, 0, "txn", None, [["w", "x", 70], ["r", "y", None]]),
-        Operation(1, 0, "enqueue", None, {"cell": "x"}),
+        ScriptedOperation(0, 0, "txn", None, [["w", "x", 70], ["r", "y", None]]),
+        ScriptedOperation(1, 0, "enqueue", None, {"cell": "x"}),
     )
     case = replace(CASE, operations=operations)
     assert plain_values(case) == case

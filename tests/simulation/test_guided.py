@@ -5,7 +5,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.faults.plan import validate_plan
-from splitbrain.search.explore import plan_campaign
+from splitbrain.search.explore import search_task
 from splitbrain.search.generate.cases import surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.guided import cases, explore, features
@@ -35,7 +35,7 @@ def test_every_case_can_be_carried_out(case):
 
 @pytest.fixture(scope="module")
 def search():
-    task = plan_campaign("kv", ("ack-before-sync",), Limits(), sample=2)
+    task = search_task("kv", ("ack-before-sync",), Limits(), sample=2)
     return explore(task, seeds=300)
 
 
@@ -50,7 +50,7 @@ def test_a_search_finds_a_bug_and_keeps_its_case(search):
 
 
 def test_a_search_ends_after_the_runs_that_it_was_given():
-    campaign, failing = explore(plan_campaign("kv", (), Limits(), sample=0), first=7, seeds=12)
+    campaign, failing = explore(search_task("kv", (), Limits(), sample=0), first=7, seeds=12)
     assert (campaign.first, campaign.runs) == (7, 12)
     assert not failing
 

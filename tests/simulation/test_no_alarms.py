@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.plugins.registry import names
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.space import Limits
 from splitbrain.support.workers import cores
 
@@ -14,7 +14,7 @@ SEEDS_AT_ONCE = 34
 
 
 def run(system, first, seeds, jobs):
-    return explore(plan_campaign(system, (), Limits()), first=first, seeds=seeds, jobs=jobs, keep_going=True)
+    return explore(search_task(system, (), Limits()), first=first, seeds=seeds, jobs=jobs, keep_going=True)
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from splitbrain.replay.file import read_replay, write_replay
 from splitbrain.replay.replay import record, repeat
 from splitbrain.report.narrative.render import render_narrative
 from splitbrain.report.spacetime.diagram import render_lamport
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits
 from splitbrain.shrink.shrinker import shrink
@@ -23,7 +23,7 @@ REPLAYS = Path(__file__).parents[1] / "replays"
 
 def found(system, bugs=(), workload=None):
     """The case of the first seed that breaks a promise."""
-    task = plan_campaign(system, bugs, Limits(workload=workload), sample=0)
+    task = search_task(system, bugs, Limits(workload=workload), sample=0)
     campaign = explore(task, seeds=200)
     return draw(task.space(), campaign.findings[0].seed)
 

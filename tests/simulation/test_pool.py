@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import HarnessError
-from splitbrain.search.explore import plan_campaign
+from splitbrain.search.explore import search_task
 from splitbrain.search.generate.space import Limits, Vocabulary
 from splitbrain.search.task import Task
 from splitbrain.support.workers import results
@@ -20,7 +20,7 @@ def task(system):
 
 @pytest.mark.slow
 def test_results_are_the_same_however_many_processes_share_the_work():
-    kv = plan_campaign("kv", ("ack-before-sync",), Limits())
+    kv = search_task("kv", ("ack-before-sync",), Limits())
     alone = dict(results(kv, range(40), 1))
     shared = dict(results(kv, range(40), 2))
     assert alone == shared
@@ -39,7 +39,7 @@ def test_a_run_that_can_t_be_carried_out_is_reported_with_its_seed():
 
 
 def test_closing_ends_the_workers():
-    runs = results(plan_campaign("kv", (), Limits()), iter(range(10**9)), 2)
+    runs = results(search_task("kv", (), Limits()), iter(range(10**9)), 2)
     next(runs)
     assert len(multiprocessing.active_children()) == 2
     runs.close()

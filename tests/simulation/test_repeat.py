@@ -10,7 +10,7 @@ from splitbrain.errors import UsageError
 from splitbrain.faults.plan import PlannedFault, Trigger
 from splitbrain.replay.replay import check_case, record, repeat, verdict_of
 from splitbrain.spec.resolve import resolve
-from splitbrain.spec.run_spec import Operation, Place
+from splitbrain.spec.run_spec import Place, ScriptedOperation
 
 from .failing_cases import LOST_WRITE, STALE_READ
 
@@ -118,7 +118,7 @@ def test_a_trigger_on_an_effect_that_the_code_does_not_have_is_refused(lost):
         ({"members": STALE_READ.members[:1]}, "partition needs at least 2 nodes"),
         ({"members": (Place("n1", "witness"),)}, "n1 has the role 'witness'; raft has only server"),
         (
-            {"operations": (Operation(0, 0, "swap", "k0", 1),)},
+            {"operations": (ScriptedOperation(0, 0, "swap", "k0", 1),)},
             "operation 0 is 'swap', .* only read, write",
         ),
     ],

@@ -17,7 +17,7 @@ from splitbrain.replay.file import (
     read_replay,
     write_replay,
 )
-from splitbrain.spec.run_spec import Operation
+from splitbrain.spec.run_spec import ScriptedOperation
 from splitbrain.support.typed_json import to_json
 
 from .failing_cases import spec
@@ -40,7 +40,7 @@ CASE = spec(
     ),
     bugs=("forget-vote",),
     settings={"heartbeat": 0.1},
-    operations=(Operation(0, 0, "write", "k0", 1), Operation(5, 1, "cas", "k0", [1, 2])),
+    operations=(ScriptedOperation(0, 0, "write", "k0", 1), ScriptedOperation(5, 1, "cas", "k0", [1, 2])),
     environment=Environment(Network(latency=3, loss=0.5), rates={"n1": 1.5}),
     overrides=(
         Override(Address("n1", "n2", "vote", 3), None),
@@ -82,7 +82,7 @@ def test_each_operation_fault_and_deviation_stands_on_a_line_of_its_own(tmp_path
 
 
 def test_one_operation_more_changes_one_line(tmp_path):
-    more = replace(CASE, operations=(Operation(0, 1, "read", "k0"), *CASE.operations))
+    more = replace(CASE, operations=(ScriptedOperation(0, 1, "read", "k0"), *CASE.operations))
     one, other = (pretty(to_json(each)).splitlines() for each in (REPLAY, replace(REPLAY, case=more)))
     assert len(other) == len(one) + 1
     assert len(set(other) - set(one)) == 1

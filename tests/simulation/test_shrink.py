@@ -15,7 +15,7 @@ from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.edits import incidents
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
-from splitbrain.spec.run_spec import Operation, RunSpec
+from splitbrain.spec.run_spec import RunSpec, ScriptedOperation
 from splitbrain.support.typed_json import from_json, to_json
 
 from .failing_cases import LOST_WRITE, MILLISECOND, STALE_READ, members
@@ -58,9 +58,9 @@ LATE_SYNC = replace(
     LOST_WRITE,
     plan=Plan(1, 0.6, 0.0, (PlannedFault("cut-1", "power-cut", 0.1, at=0.2, target=("n1",)),)),
     operations=(
-        Operation(0, 1, "write", "k1", 5),
-        Operation(100 * MILLISECOND, 0, "write", "k0", 1),
-        Operation(400 * MILLISECOND, 1, "read", "k0"),
+        ScriptedOperation(0, 1, "write", "k1", 5),
+        ScriptedOperation(100 * MILLISECOND, 0, "write", "k0", 1),
+        ScriptedOperation(400 * MILLISECOND, 1, "read", "k0"),
     ),
     overrides=(
         Override(Address("n1", "disk", "sync", 0), 700_000),

@@ -11,7 +11,7 @@ from splitbrain.backends.sim.watchdog import StuckError, watching_steps
 from splitbrain.main import main
 from splitbrain.report.explore import ExplorationLine
 from splitbrain.search import explore as campaigns
-from splitbrain.search.explore import explore, plan_campaign
+from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.space import Limits, Vocabulary
 from splitbrain.search.task import Task
 from splitbrain.search.verdict import judge
@@ -87,7 +87,7 @@ def test_the_time_limit_holds_when_every_step_is_slow(system, monkeypatch):
     monkeypatch.setattr(campaigns, "STARTUP_SECONDS", 0)
     slow = system("time.sleep(30)")
     with pytest.raises(StuckError, match=r"pilot runs took more than 0\.3 s"):
-        plan_campaign(slow, (), Limits(), seconds=0.3)
+        search_task(slow, (), Limits(), seconds=0.3)
     campaign = explore(Task(slow, (), Limits(), Vocabulary()), seconds=0.3)
     assert "No run finished in time" in judge(campaign)[1]
 
@@ -97,7 +97,7 @@ def test_the_pilot_run_of_a_program_obeys_a_short_time(tmp_path, monkeypatch):
     monkeypatch.setenv(watchdog.VARIABLE, "600")
     (tmp_path / "busy.py").write_text(BUSY_PROGRAM)
     with pytest.raises(StuckError, match=r"pilot runs took more than 0\.1 s"):
-        plan_campaign(f"{tmp_path}/busy.py:Busy", (), Limits(), seconds=0.1)
+        search_task(f"{tmp_path}/busy.py:Busy", (), Limits(), seconds=0.1)
 
 
 @pytest.mark.parametrize("kept", [True, False], ids=["during the search", "while its findings are kept"])

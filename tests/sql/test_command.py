@@ -163,7 +163,7 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     from splitbrain.sql.database import open_database
     from splitbrain.sql.statements import Statement, Where
     from splitbrain.sql.trials import Program, Schedule
-    from splitbrain.sql.witnesses import Finding, witness_of
+    from splitbrain.sql.witnesses import SqlFinding, witness_of
 
     def skewed(read, write, v):
         own = [("count", 2, 0), ("select", read, 0), ("upsert", write, v)]
@@ -173,8 +173,8 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
         (skewed(1, 3, 31), skewed(3, 1, 12), Program((Statement("select"),))), (0, 1) * 4 + (2, 2)
     )
     with open_database(DuckDB(), Endpoint.parse("duckdb:")) as database:
-        small = witness_of(database, "SNAPSHOT", trial, Finding("G2-item", frozenset())).trial
-        assert witness_of(database, "SNAPSHOT", small, Finding("G1a", frozenset())) is None
+        small = witness_of(database, "SNAPSHOT", trial, SqlFinding("G2-item", frozenset())).trial
+        assert witness_of(database, "SNAPSHOT", small, SqlFinding("G1a", frozenset())) is None
     assert [[each.kind for each in own.statements] for own in small.programs] == [["select", "update"]] * 2
 
 

@@ -13,7 +13,7 @@ from splitbrain.findings.marks import REMARKS, change_remark
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
 from splitbrain.store.index import Index
-from splitbrain.store.run_journals import Run, record_runs
+from splitbrain.store.run_journals import RunResult, record_runs
 
 LATER = 2**62
 TODAY = dt.date(2026, 12, 24)
@@ -65,7 +65,7 @@ def test_failures_that_look_alike_are_one_finding_and_all_runs_tell_how_rare_it_
     store.run("raft/run-02")
     store.run("raft/run-03", {**STALE, "summary": "another stale read"}, revision="bbb")
     store.run("kv/run-04")
-    record_runs(store.path, [Run(system="raft", started="2026-12-05", verdict="valid", runs=7)])
+    record_runs(store.path, [RunResult(system="raft", started="2026-12-05", verdict="valid", runs=7)])
     (found,) = store.findings()
     assert (found.system, found.kind, found.state) == ("raft", "LIN", "new")
     assert (found.runs, found.of, found.per_1000) == (2, 10, 200)

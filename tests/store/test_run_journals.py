@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.store.run_journals import Run, share_under_faults
+from splitbrain.store.run_journals import RunResult, share_under_faults
 
 
 def run_with(seconds, *faults):
@@ -12,7 +12,7 @@ def run_with(seconds, *faults):
         "measurements": {"seconds": 8.0},
         "context": {"faults": [{"began": began, "ended": ended} for began, ended in faults]},
     }
-    return Run(system="etcd", started="", seconds=seconds).with_verdict(verdict)
+    return RunResult(system="etcd", started="", seconds=seconds).with_verdict(verdict)
 
 
 @pytest.mark.parametrize(

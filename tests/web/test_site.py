@@ -9,7 +9,7 @@ from html import unescape
 import pytest
 
 from splitbrain.main import main
-from splitbrain.store.run_journals import Run, record_runs
+from splitbrain.store.run_journals import RunResult, record_runs
 from splitbrain.web.export import export, file_of
 from splitbrain.web.server import Server
 from splitbrain.web.site import Site
@@ -185,7 +185,7 @@ def test_files_have_names_of_their_own():
 
 def test_runs_that_left_only_a_line_count_as_tried(tmp_path):
     record_runs(
-        tmp_path, [Run(system="kv", started="2026-12-05", faults=("pause",), verdict="valid", runs=77)]
+        tmp_path, [RunResult(system="kv", started="2026-12-05", faults=("pause",), verdict="valid", runs=77)]
     )
     assert ">77<" in Site(tmp_path).page("/").text
     never = re.search("no run had them: <b>(.*)</b>", Site(tmp_path).page("/coverage").text)[1]

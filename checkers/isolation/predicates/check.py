@@ -14,7 +14,7 @@ from .. import levels
 from ..evidence import described
 from .cores import MAX_STEPS, GroupCheck, Refuted
 from .names import ANOMALIES, in_words
-from .rules import RULES, Order
+from .rules import RULES, SnapshotOrder
 from .sessions import JoinedKeys, parts_in_conflict
 from .statements import WRITES, group_of
 
@@ -84,7 +84,7 @@ def _decide(
                     break
             else:
                 by_part[part] = found
-        if RULES[level].order is Order.SESSION and len(by_part) == len(groups) > 1:
+        if RULES[level].order is SnapshotOrder.SESSION and len(by_part) == len(groups) > 1:
             match _keep_sessions(groups, by_part, level, budget):
                 case Violation() as violation:
                     violations.append(violation)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from ...budget import BudgetExceeded
 from .names import name_of
-from .rules import RULES, Order
+from .rules import RULES, SnapshotOrder
 from .search import Commit, Search
 
 if TYPE_CHECKING:
@@ -62,12 +62,12 @@ class GroupCheck:
         quick = QUICK_STEPS + QUICK_STEPS_PER_TRANSACTION * len(everyone)
         # Databases often do more than the level asks, and stricter rules leave far fewer orders to try.
         for under in dict.fromkeys(
-            [RULES["strict-serializable"], replace(rules, order=Order.REAL_TIME), rules]
+            [RULES["strict-serializable"], replace(rules, order=SnapshotOrder.REAL_TIME), rules]
         ):
             found = self._search(
                 everyone,
                 under,
-                quick if under.order is Order.REAL_TIME else min(quick, steps // 10 + QUICK_STEPS),
+                quick if under.order is SnapshotOrder.REAL_TIME else min(quick, steps // 10 + QUICK_STEPS),
             )
             if isinstance(found, list):
                 return found
@@ -130,12 +130,12 @@ class GroupCheck:
             length //= 2
         return Refuted(core, name or self._anomaly(core))
 
-    def _fails(self, members: Sequence[Transaction], order: Order) -> bool:
+    def _fails(self, members: Sequence[Transaction], order: SnapshotOrder) -> bool:
         return self._search(members, replace(self._rules, order=order), MAX_STEPS // 10) == "none"
 
     def _anomaly(self, members: Sequence[Transaction]) -> str | None:
-        if self._rules.order is not Order.ANY and not self._fails(members, Order.ANY):
-            return "session-order" if self._fails(members, Order.SESSION) else "real-time-order"
+        if self._rules.order is not SnapshotOrder.ANY and not self._fails(members, SnapshotOrder.ANY):
+            return "session-order" if self._fails(members, SnapshotOrder.SESSION) else "real-time-order"
         with suppress(_TooManyStepsError), self._within(MAX_STEPS) as share:
             return name_of(self._group, members, share)
         return None

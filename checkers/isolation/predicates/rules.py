@@ -53,7 +53,7 @@ class Dirty(IntEnum):
     UNCOMMITTED = auto()
 
 
-class Order(Enum):
+class SnapshotOrder(Enum):
     """Which transactions must commit before another takes its snapshot."""
 
     ANY = auto()
@@ -75,7 +75,7 @@ class Rules:
 
     sees: Sees = Sees.LATEST
     conflicts: Conflicts = Conflicts.NONE
-    order: Order = Order.ANY
+    order: SnapshotOrder = SnapshotOrder.ANY
     dirty: Dirty = Dirty.NONE
     final: Final = Final.LATEST
     phantoms: bool = False
@@ -99,14 +99,14 @@ RULES: Mapping[str, Rules] = {
     "repeatable-read": REPEATABLE_READ,
     "snapshot-isolation": SNAPSHOT_ISOLATION,
     "serializable": SERIAL,
-    "strong-session-read-uncommitted": replace(READ_UNCOMMITTED, order=Order.SESSION),
-    "strong-session-read-committed": replace(READ_COMMITTED, order=Order.SESSION),
-    "strong-session-snapshot-isolation": replace(SNAPSHOT_ISOLATION, order=Order.SESSION),
-    "strong-session-serializable": replace(SERIAL, order=Order.SESSION),
-    "strong-read-uncommitted": replace(READ_UNCOMMITTED, order=Order.REAL_TIME),
-    "strong-read-committed": replace(READ_COMMITTED, order=Order.REAL_TIME),
-    "strong-snapshot-isolation": replace(SNAPSHOT_ISOLATION, order=Order.REAL_TIME),
-    "strict-serializable": replace(SERIAL, order=Order.REAL_TIME),
+    "strong-session-read-uncommitted": replace(READ_UNCOMMITTED, order=SnapshotOrder.SESSION),
+    "strong-session-read-committed": replace(READ_COMMITTED, order=SnapshotOrder.SESSION),
+    "strong-session-snapshot-isolation": replace(SNAPSHOT_ISOLATION, order=SnapshotOrder.SESSION),
+    "strong-session-serializable": replace(SERIAL, order=SnapshotOrder.SESSION),
+    "strong-read-uncommitted": replace(READ_UNCOMMITTED, order=SnapshotOrder.REAL_TIME),
+    "strong-read-committed": replace(READ_COMMITTED, order=SnapshotOrder.REAL_TIME),
+    "strong-snapshot-isolation": replace(SNAPSHOT_ISOLATION, order=SnapshotOrder.REAL_TIME),
+    "strict-serializable": replace(SERIAL, order=SnapshotOrder.REAL_TIME),
 }
 """The levels that are decided exactly."""
 
@@ -164,7 +164,7 @@ class Table:
         )
 
 
-class Outcome(NamedTuple):
+class TransactionOutcome(NamedTuple):
     """One way in which a transaction gets its results: its first snapshot, and its writes in their order."""
 
     snapshot: int
@@ -207,7 +207,7 @@ class Database:
                         self._foreign.setdefault(row, []).append(seen)
             budget.charge(sum(map(len, group.writes.values())) // 16)
 
-    def outcomes(self, transaction: Transaction, oldest: int) -> Iterator[Outcome]:
+    def outcomes(self, transaction: Transaction, oldest: int) -> Iterator[TransactionOutcome]:
         """Yield each way in which a transaction can commit next, with a snapshot from `oldest` on."""
         latest, sees = self.table.commits, self.rules.sees
         has_snapshot = sees in (Sees.SNAPSHOT, Sees.SNAPSHOTS) and not transaction.is_final
@@ -227,7 +227,7 @@ class Database:
             for progress in reached:
                 if progress.writes not in known:
                     known.add(progress.writes)
-                    yield Outcome(snapshot, progress.writes)
+                    yield TransactionOutcome(snapshot, progress.writes)
 
     def _execute(self, transaction: Transaction, statement: Statement, at: _Progress) -> Iterator[_Progress]:
         """Yield each state in which a statement with its recorded result can leave its transaction."""

@@ -16,7 +16,7 @@ from itertools import takewhile
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
-from .rules import Database, Dirty, Final, Order, Outcome, Sees
+from .rules import Database, Dirty, Final, Sees, SnapshotOrder, TransactionOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -30,7 +30,7 @@ class Commit(NamedTuple):
     """A transaction in an order, and how it was executed."""
 
     transaction: Transaction
-    outcome: Outcome
+    outcome: TransactionOutcome
 
 
 class Search:
@@ -40,10 +40,10 @@ class Search:
         self._members = sorted(members, key=_completion)
         self._database, self._budget = Database(group, members, rules, budget), budget
         self._earlier = _predecessors(self._members, rules.order)
-        is_in_time = rules.order is Order.REAL_TIME
+        is_in_time = rules.order is SnapshotOrder.REAL_TIME
         self._begun = _begun(self._members) if is_in_time else [(1 << len(members)) - 1] * len(members)
         self._readers = _readers(group, self._members) if _reads_latest(rules) else {}
-        self._path: list[tuple[int, Outcome]] = []
+        self._path: list[tuple[int, TransactionOutcome]] = []
         self._dead_ends: dict[int, set[Hashable]] = defaultdict(set)
         self._deepest = -1
         self.stuck: Transaction | None = None
@@ -78,7 +78,7 @@ class Search:
                 choices.append(iter(()) if self._is_dead_end(done) else self._choices(done))
         return [Commit(self._members[place], outcome) for place, outcome in path]
 
-    def _choices(self, done: int) -> Iterator[tuple[int, Outcome]]:
+    def _choices(self, done: int) -> Iterator[tuple[int, TransactionOutcome]]:
         """Yield the transactions that can commit next, by their place among the members."""
         if len(self._path) > self._deepest:
             self._deepest, self.stuck = len(self._path), self._members[_lowest(~done)]
@@ -116,7 +116,7 @@ class Search:
         newer = takewhile(lambda each: not self._earlier[place] >> each[0] & 1, reversed(self._path))
         return tuple((other, outcome.writes) for other, outcome in newer)
 
-    def _strands(self, outcome: Outcome, done: int) -> bool:
+    def _strands(self, outcome: TransactionOutcome, done: int) -> bool:
         """Return whether a commit overwrites a value that a remaining transaction has read."""
         latest = self._database.table.latest
         return any(self._readers.get((row, latest(row)), 0) & ~done for row, _ in outcome.writes)
@@ -128,7 +128,7 @@ class Search:
             return None
         if rules.sees in (Sees.LATEST, Sees.ANY):
             return table.state(table.commits, with_past=rules.phantoms or rules.sees is Sees.ANY)
-        if rules.order is not Order.REAL_TIME or rules.phantoms:
+        if rules.order is not SnapshotOrder.REAL_TIME or rules.phantoms:
             return None
         oldest = min(self._pending(done), key=lambda place: self._members[place].operation.invoke)
         return table.state(self._oldest_snapshot(oldest)), self._since_predecessors(oldest)
@@ -150,7 +150,7 @@ def _completion(transaction: Transaction) -> tuple[float, int]:
     return (operation.complete or 0) if transaction.committed else inf, operation.invoke
 
 
-def _predecessors(members: Sequence[Transaction], order: Order) -> list[int]:
+def _predecessors(members: Sequence[Transaction], order: SnapshotOrder) -> list[int]:
     """Return for each member those that must commit before it. They are sorted by `_completion`."""
     masks, sessions = [0] * len(members), defaultdict[int, int](int)
     completed, parts = 0, defaultdict[int, int](int)
@@ -160,9 +160,9 @@ def _predecessors(members: Sequence[Transaction], order: Order) -> list[int]:
             sessions[members[completed].operation.process] |= 1 << completed
             parts[members[completed].part] |= 1 << completed
             completed += 1
-        if order is Order.REAL_TIME:
+        if order is SnapshotOrder.REAL_TIME:
             masks[place] = (1 << completed) - 1
-        elif order is Order.SESSION:
+        elif order is SnapshotOrder.SESSION:
             masks[place] = sessions[operation.process]
         if members[place].is_final:
             masks[place] |= parts[members[place].part]

@@ -42,7 +42,7 @@ ORDER_SHOWN = 200
 """This many calls from the end of the furthest order are listed."""
 
 
-class Evidence:
+class WitnessEvidence:
     """Turns one witness into a summary and evidence."""
 
     def __init__(self, history: History, model: Model, witness: Witness, *, key_named: bool) -> None:

@@ -63,7 +63,7 @@ class Stale(NamedTuple):
     steps: Sequence[Edge] = ()
 
 
-class Order(NamedTuple):
+class ForcedOrder(NamedTuple):
     """The forced order: the edges to show, those that form a cycle, and a stale call."""
 
     edges: Sequence[Edge]
@@ -73,7 +73,7 @@ class Order(NamedTuple):
 
 def forced_order(
     calls: Calls, kinds: Kinds, shown: Sequence[int], name: Callable[[int], str], start: int | None = None
-) -> Order:
+) -> ForcedOrder:
     """Return the forced order among the shown calls; `name` describes a call.
 
     `calls` are all calls of the witness, since a value's only writer must be unique among all of them.
@@ -81,7 +81,7 @@ def forced_order(
     """
     plain = [*_real_time(calls, shown, name), *_reads_from(calls, kinds, shown, name)]
     if len(shown) > CYCLE_SEARCH_MAX_CALLS or not all(kinds.flat[kind] for kind in calls.kinds):
-        return Order(plain, _cycle(plain) if len(shown) <= CYCLE_SEARCH_MAX_CALLS else (), None)
+        return ForcedOrder(plain, _cycle(plain) if len(shown) <= CYCLE_SEARCH_MAX_CALLS else (), None)
     return _Saturation(calls, kinds, shown, name, start).saturate(plain)
 
 
@@ -156,11 +156,11 @@ class _Saturation:
             call for call in shown if call in self._counting and kinds.writes[calls.kinds[call]] != NONE
         ]
 
-    def saturate(self, plain: Sequence[Edge]) -> Order:
+    def saturate(self, plain: Sequence[Edge]) -> ForcedOrder:
         """Return the forced order, including the *value* edges that its cycle needs."""
         cycle = _cycle(plain)
         if cycle:
-            return Order(plain, cycle, None)
+            return ForcedOrder(plain, cycle, None)
         known = {(edge.earlier, edge.later): edge for edge in reversed(plain)}
         while True:
             reach = {call: set(_reached(known.values(), call)) for call in self._shown}
@@ -256,9 +256,9 @@ class _Saturation:
         return None
 
 
-def _with_cycle(plain: Sequence[Edge], cycle: Sequence[Edge], stale: Stale | None) -> Order:
+def _with_cycle(plain: Sequence[Edge], cycle: Sequence[Edge], stale: Stale | None) -> ForcedOrder:
     """Return the plain edges, plus the derived ones on the cycle."""
-    return Order([*plain, *(edge for edge in cycle if edge not in plain)], cycle, stale)
+    return ForcedOrder([*plain, *(edge for edge in cycle if edge not in plain)], cycle, stale)
 
 
 def _reached(edges: Iterable[Edge], source: int) -> dict[int, Edge]:

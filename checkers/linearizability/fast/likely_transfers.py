@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..calls import Calls
-    from .read_by_read import Node
+    from .read_by_read import AfterRead
 
 RECENT_TIMEOUT_COST, OLD_TIMEOUT_COST = 2, 3
 """A completed transfer costs 1."""
@@ -50,7 +50,7 @@ class LikelyTransfers:
         self._invokes, self._returns = calls.invokes, calls.returns
         self.states, self._transfers, self._overdraft = states, transfers, overdraft
 
-    def segments(self, node: Node) -> Iterator[list[int] | None]:
+    def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
         returns = [self._returns[call] for call in node.updates]
         due = {read: bisect_left(returns, self._invokes[read]) for read in node.reads}
         sets, costs, fewest = TransferSets(self._options(node, returns)), range(1), min(due.values())
@@ -66,11 +66,11 @@ class LikelyTransfers:
                 return
             costs = range(costs.stop, costs.stop + 1 + costs.stop // 8)
 
-    def last_segment(self, node: Node) -> list[int] | None:
+    def last_segment(self, node: AfterRead) -> list[int] | None:
         return self._with_funds(node.updates, node.state)
 
     def _sets(
-        self, node: Node, sets: TransferSets, read: int, due: int, costs: range
+        self, node: AfterRead, sets: TransferSets, read: int, due: int, costs: range
     ) -> Iterator[int | None]:
         if costs.stop <= 0:
             sets.was_cut_short = True
@@ -82,7 +82,7 @@ class LikelyTransfers:
             for size in range(max(costs.start, 0), costs.stop):
                 yield from sets.of_any_sum((1 << due) - 1, range(due, completed), size)
 
-    def _options(self, node: Node, returns: Sequence[int]) -> list[Option]:
+    def _options(self, node: AfterRead, returns: Sequence[int]) -> list[Option]:
         """Return the completed transfers of a node, the most urgent first, and then its latest timeouts."""
         costs = chain([1] * len(returns), [RECENT_TIMEOUT_COST] * RECENT_TIMEOUTS, repeat(OLD_TIMEOUT_COST))
         return [

@@ -23,7 +23,7 @@ _ENQUEUES, _HEADS = 1, 2
 """The two things that a value waits for."""
 
 
-class Order(NamedTuple):
+class QueueOrder(NamedTuple):
     """The values in order, where each part ends, and the calls between parts that found nothing.
 
     v0, v1 and v2 are set if no value could go next, and are `NONE` otherwise.
@@ -75,7 +75,7 @@ class Heads(NamedTuple):
 
 
 @kernel
-def in_order(contents: Contents, gaps: Column) -> Order:
+def in_order(contents: Contents, gaps: Column) -> QueueOrder:
     """Order the values by the constraints; `gaps` are those of the calls that found nothing."""
     count, by_gap = len(contents.last), counting(len(gaps))
     sort_by(gaps, by_gap)
@@ -92,7 +92,7 @@ def in_order(contents: Contents, gaps: Column) -> Order:
         if v0 != NONE:
             break
         begin = end
-    return Order(order, ends, at_places(contents.empties, by_gap), v0, v1, v2)
+    return QueueOrder(order, ends, at_places(contents.empties, by_gap), v0, v1, v2)
 
 
 @part
@@ -175,7 +175,7 @@ def _release(room: Sorting, value: int, wait: int) -> None:
 
 
 @kernel
-def write_steps(contents: Contents, order: Order) -> Written:
+def write_steps(contents: Contents, order: QueueOrder) -> Written:
     """Interleave the enqueues of each part with its heads, and put the cuts between the parts."""
     room = len(order.values) + len(contents.peeks) + 1
     heads = Heads(zeros(room), zeros(room), zeros(room), zeros(room), zeros(len(order.values) + 1))

@@ -40,7 +40,7 @@ BASE_PATIENCE, PATIENCE_PER_CALL, MAX_PATIENCE = 1_000, 10, 30_000
 """How many turns without progress end the search. A turn takes 0.1 to 0.5 ms."""
 
 
-class Node(NamedTuple):
+class AfterRead(NamedTuple):
     """The state after a read. Its `reads` and `updates`, and the calls from `cursor` on, are not ordered."""
 
     cursor: int
@@ -53,7 +53,7 @@ class Node(NamedTuple):
     depth: int
     segment: Sequence[int]
     """The calls that were ordered since `parent`."""
-    parent: Node | None
+    parent: AfterRead | None
 
 
 class Guide(Protocol):
@@ -63,10 +63,10 @@ class Guide(Protocol):
     def states(self) -> Mapping[int, Any]:
         """By read, the state that it shows. All other calls count as updates."""
 
-    def segments(self, node: Node) -> Iterator[list[int] | None]:
+    def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
         """Yield the updates and the read that may come next, in a legal order. None is a pause."""
 
-    def last_segment(self, node: Node) -> list[int] | None:
+    def last_segment(self, node: AfterRead) -> list[int] | None:
         """Return a legal order of the updates that are left after the last read, if one is found."""
 
 
@@ -80,7 +80,7 @@ class _Depth:
 
     def __init__(self) -> None:
         self.turns = 0
-        self.nodes: list[tuple[int, int, Node, Iterator[list[int] | None]]] = []
+        self.nodes: list[tuple[int, int, AfterRead, Iterator[list[int] | None]]] = []
         """A heap: the turns that a node has had, its age, the node, and its untried segments."""
         self.visits: dict[tuple[tuple[int, ...], tuple[int, ...]], set[tuple[int, ...]]] = {}
         """By the calls that are open, the kinds of the unused timeouts of each node."""
@@ -96,8 +96,8 @@ class ReadByRead:
         """A heap of the depths that have nodes, with the one whose turn it is first."""
         self._ages = count()
         self._furthest = self._fruitless_turns = 0
-        self._last: Node | None = None
-        self._visit(self._widened(Node(0, (), (), (), initial, 0, (), None)))
+        self._last: AfterRead | None = None
+        self._visit(self._widened(AfterRead(0, (), (), (), initial, 0, (), None)))
 
     def run(self, watch: Watch, patience: int) -> list[int] | None:
         """Return an order, or None after `patience` turns without progress, or when nothing is left to try.
@@ -128,7 +128,7 @@ class ReadByRead:
     def _schedule(self, number: int) -> None:
         heappush(self._queue, (log2(1 + self._depths[number].turns) - number / READS_PER_DOUBLING, number))
 
-    def _visit(self, node: Node) -> None:
+    def _visit(self, node: AfterRead) -> None:
         """Give a node its turns, unless earlier ones cover it. The last node needs none."""
         if not node.reads:
             if (rest := self._guide.last_segment(node)) is not None:
@@ -148,7 +148,7 @@ class ReadByRead:
                 self._depths.pop(behind, None)
             self._furthest, self._fruitless_turns = node.depth, 0
 
-    def _after(self, node: Node, segment: Sequence[int]) -> Node:
+    def _after(self, node: AfterRead, segment: Sequence[int]) -> AfterRead:
         """Return the node after a segment, and after all reads that need no further update."""
         state = self._states[segment[-1]]
         while segment:
@@ -157,13 +157,15 @@ class ReadByRead:
                 tuple(filterfalse(is_taken, some)) for some in (node.reads, node.updates, node.timeouts)
             )
             depth = node.depth + len(node.reads) - len(reads)
-            node = self._widened(Node(node.cursor, reads, updates, timeouts, state, depth, segment, node))
+            node = self._widened(
+                AfterRead(node.cursor, reads, updates, timeouts, state, depth, segment, node)
+            )
             deadline = self._calls.returns[node.updates[0]] if node.updates else FOREVER
             same = (read for read in node.reads if self._states[read] == state)
             segment = sorted(read for read in same if self._calls.invokes[read] < deadline)
         return node
 
-    def _widened(self, node: Node) -> Node:
+    def _widened(self, node: AfterRead) -> AfterRead:
         """Return a node with the further calls that were invoked before any of its reads returned."""
         invokes, returns, cursor = self._calls.invokes, self._calls.returns, node.cursor
         reads, updates, timeouts = [*node.reads], [*node.updates], [*node.timeouts]
@@ -173,10 +175,10 @@ class ReadByRead:
             else:
                 insort(reads if cursor in self._states else updates, cursor, key=returns.__getitem__)
             cursor += 1
-        return Node(cursor, tuple(reads), tuple(updates), tuple(timeouts[-MAX_TIMEOUTS:]), *node[4:])
+        return AfterRead(cursor, tuple(reads), tuple(updates), tuple(timeouts[-MAX_TIMEOUTS:]), *node[4:])
 
 
-def _order_up_to(last: Node) -> list[int]:
+def _order_up_to(last: AfterRead) -> list[int]:
     segments, node = [], last
     while node.parent is not None:
         segments.append(node.segment)

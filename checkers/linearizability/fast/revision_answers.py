@@ -56,7 +56,7 @@ class _Action(NamedTuple):
     answer: Mapping[str, Any]
 
 
-class Record(NamedTuple):
+class KnownOrder(NamedTuple):
     """The calls, and what is known of their order.
 
     `takers` are the calls that took a revision, by revision. The ascending `gaps` were taken by `loose`
@@ -73,7 +73,7 @@ class Record(NamedTuple):
 class Answers:
     """The combined observations of the keys that loose calls may have changed."""
 
-    def __init__(self, record: Record, watch: Watch) -> None:
+    def __init__(self, record: KnownOrder, watch: Watch) -> None:
         described, loose = record.described, record.loose
         self._observations: dict[str, list[_Observation]] = {}
         self._presences: dict[str, list[_Observation]] = {}

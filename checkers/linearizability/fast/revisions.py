@@ -35,7 +35,7 @@ from ...models.etcd import ASSUMED, Store, agrees, takes_revision
 from ...values import freeze
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Cut, Linearization, Outcome, Refutation, Undecided
-from .revision_answers import Answers, Rank, Record, changes_named_keys_once, written
+from .revision_answers import Answers, KnownOrder, Rank, changes_named_keys_once, written
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -176,7 +176,7 @@ class _Search:
         self._store = Store(timeline.start)
         gaps = [*timeline.limits]
         loose = timeline.loose if gaps else []
-        record = Record(timeline.described, timeline.takers, loose, gaps, timeline.start[1])
+        record = KnownOrder(timeline.described, timeline.takers, loose, gaps, timeline.start[1])
         self._answers = Answers(record, watch)
         self._done: list[tuple[int, Mapping[str, Any]]] = []
         """Each call in order, with what it replaced."""

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ...budget import Watch
     from ..calls import Calls, Kinds
-    from .read_by_read import Node
+    from .read_by_read import AfterRead
 
 LEVELS_AHEAD = 20
 """How far the search looks ahead. Few additions are open for longer."""
@@ -74,7 +74,7 @@ class _LikelyAdditions:
                 reach = range(last, max(0, last - LEVELS_AHEAD), -1)
                 self._due[next((at for at in reach if gaps[at] >= amount), last)].append(call)
 
-    def segments(self, node: Node) -> Iterator[list[int] | None]:
+    def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
         read = min(node.reads, key=self.states.__getitem__)
         gap, short = self.states[read] - node.state, []
         for chosen, left, rest in islice(self._sets(node.updates, gap, self._invokes[read]), MAX_SETS):
@@ -95,7 +95,7 @@ class _LikelyAdditions:
         for _, _, segment, left in sorted(paid):
             yield [*segment, read] if self._has_room(read, left, node.cursor) else None
 
-    def last_segment(self, node: Node) -> list[int]:
+    def last_segment(self, node: AfterRead) -> list[int]:
         return sorted(node.updates)
 
     def _sets(

@@ -40,7 +40,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 from ...budget import Budget, BudgetExceeded
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Cut, Known, Linearization, Outcome, Passed, Refutation, Undecided
-from .crashed_calls import Run, Supply, demanded, dominated
+from .crashed_calls import CrashedInARow, Supply, demanded, dominated
 from .open_calls import OpenCalls
 from .transitions import IMPOSSIBLE, Canonical, canonical
 
@@ -252,7 +252,7 @@ class Walk:
         survivors: dict[int, Trail],
     ) -> None:
         """Like `_extend`, but useful crashed calls may precede a call, fewest first."""
-        runs_of: dict[int, list[Run]] = {}
+        runs_of: dict[int, list[CrashedInARow]] = {}
         visited: dict[tuple[int, int], list[int]] = {}
         levels: dict[int, list[tuple[int, Trail]]] = {}
         for configuration, trail in waiting:
@@ -300,7 +300,7 @@ class Walk:
         return mask, trail
 
     def successors(
-        self, state: int, used: int, mask: int, runs: Sequence[Run]
+        self, state: int, used: int, mask: int, runs: Sequence[CrashedInARow]
     ) -> Iterable[tuple[int, int, int, tuple[int, ...]]]:
         """Yield (state, use, bit, calls) for each open call alone, and after each run that it demands."""
         step = self.transitions.step

@@ -24,7 +24,7 @@ class Group(NamedTuple):
     offset: int
 
 
-class Run(NamedTuple):
+class CrashedInARow(NamedTuple):
     """Crashed calls in a row: the state they lead to, the use after them, and the calls."""
 
     state: int
@@ -104,13 +104,13 @@ class Supply:
 
     def runs(
         self, state: int, used: int, useful: Sequence[int], transitions: Transitions, budget: Budget
-    ) -> list[Run]:
+    ) -> list[CrashedInARow]:
         """Return the undominated runs of useful crashed calls that leave another state, shortest first."""
         found: dict[int, list[int]] = {}
-        runs: list[Run] = []
-        level = [Run(state, used, ())]
+        runs: list[CrashedInARow] = []
+        level = [CrashedInARow(state, used, ())]
         while level:
-            longer: list[Run] = []
+            longer: list[CrashedInARow] = []
             for run in level:
                 for number in useful:
                     kind, members, offset = self.groups[number]
@@ -125,7 +125,7 @@ class Supply:
                     use = run.used | (1 << (offset + taken))
                     if not dominated(use, found.setdefault(after, [])):
                         found[after].append(use)
-                        longer.append(Run(after, use, (*run.calls, members[taken])))
+                        longer.append(CrashedInARow(after, use, (*run.calls, members[taken])))
             runs += longer
             level = longer
         return runs

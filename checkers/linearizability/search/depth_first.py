@@ -28,7 +28,7 @@ from .transitions import IMPOSSIBLE, canonical
 
 if TYPE_CHECKING:
     from ...models import Model
-    from .crashed_calls import Run
+    from .crashed_calls import CrashedInARow
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
@@ -159,7 +159,7 @@ class _Search:
         ranked.sort(key=itemgetter(0), reverse=True)
         return [way for _, way in ranked]
 
-    def _runs_of_crashed_calls(self, node: _Node) -> list[Run]:
+    def _runs_of_crashed_calls(self, node: _Node) -> list[CrashedInARow]:
         walk = self._walk
         if not walk.supply.size:
             return []

@@ -40,7 +40,7 @@ class Election(NamedTuple):
     note: NodeNote
 
 
-class Span(NamedTuple):
+class LogSpan(NamedTuple):
     """A log held `entries` (pairs of a term and a digest) from `first` on, and nothing after them.
 
     `before` is the digest below the first one, if the note states it. `then` is the node's next note, if the
@@ -95,7 +95,7 @@ class Facts:
     elections: list[Election] = field(default_factory=list)
     votes: list[Vote] = field(default_factory=list)
     commits: list[Commit] = field(default_factory=list)
-    logs: dict[str, list[Span]] = field(default_factory=dict)
+    logs: dict[str, list[LogSpan]] = field(default_factory=dict)
     """The contents of each node's log, in the order of its notes."""
     entries: Prefixes[tuple[int, int]] = field(default_factory=Prefixes)
     """The prefix that ends in the entry of an (index, term), in any log or snapshot."""

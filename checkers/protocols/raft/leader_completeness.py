@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
 
     from ...result import Violation
-    from .facts import Commit, Digest, Election, Facts, Span
+    from .facts import Commit, Digest, Election, Facts, LogSpan
 
 Link: TypeAlias = "tuple[Digest, NodeNote]"
 """The digest below an entry, and the note of the node that states it."""
@@ -35,7 +35,7 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
             yield found
 
 
-def _chain(spans: Sequence[Span]) -> dict[tuple[int, Digest], Link | None]:
+def _chain(spans: Sequence[LogSpan]) -> dict[tuple[int, Digest], Link | None]:
     """Return the digest below each digest, by a node's notes; None where they disagree."""
     below: dict[tuple[int, Digest], Link | None] = {}
     for first, entries, previous, note, _ in spans:

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
 
     from ...result import Violation
-    from .facts import Commit, Digest, Facts, Span
+    from .facts import Commit, Digest, Facts, LogSpan
 
 
 class _Held(NamedTuple):
@@ -59,7 +59,7 @@ def retention(facts: Facts) -> Iterator[Violation]:
             yield found
 
 
-def _lost(spans: Sequence[Span], commits: Mapping[int, Mapping[Digest, Commit]]) -> Violation | None:
+def _lost(spans: Sequence[LogSpan], commits: Mapping[int, Mapping[Digest, Commit]]) -> Violation | None:
     """Follow one node's log through its notes."""
     held: dict[int, _Held] = {}
     end = 0
@@ -80,7 +80,7 @@ def _lost(spans: Sequence[Span], commits: Mapping[int, Mapping[Digest, Commit]])
     return None
 
 
-def _violation(index: int, commit: Commit, held: _Held, span: Span) -> Violation:
+def _violation(index: int, commit: Commit, held: _Held, span: LogSpan) -> Violation:
     node = span.note.node
     last = span.first + len(span.entries) - 1
     now = f"its log ends at {last}" if last < index else f"its log has a different entry {index}"

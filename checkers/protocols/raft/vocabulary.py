@@ -41,7 +41,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ..notes import UNREADABLE
-from .facts import Commit, Digest, Election, Facts, Leadership, Span, Vote
+from .facts import Commit, Digest, Election, Facts, Leadership, LogSpan, Vote
 
 if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
@@ -153,7 +153,7 @@ def _snapshot(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, fac
 def _installed(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, facts: Facts) -> None:
     last = _number(fields, "last")
     _snapshot(note, fields, startup, facts)
-    facts.logs.setdefault(note.node, []).append(Span(last + 1, (), None, note))
+    facts.logs.setdefault(note.node, []).append(LogSpan(last + 1, (), None, note))
 
 
 def _truncated(_: NodeNote, fields: Mapping[str, Any], __: NodeNote | None, ___: Facts) -> None:
@@ -184,10 +184,10 @@ def _cut(note: NodeNote, then: NodeNote, facts: Facts) -> None:
     """Record a truncation, unless the next note shows replacement entries or a restart."""
     first = note.fields.get("from")
     if then.kind not in ("appended", "started") and type(first) is int and first > 0:
-        facts.logs.setdefault(note.node, []).append(Span(first, (), None, note, then))
+        facts.logs.setdefault(note.node, []).append(LogSpan(first, (), None, note, then))
 
 
-def _hold(span: Span, facts: Facts) -> None:
+def _hold(span: LogSpan, facts: Facts) -> None:
     """A log held these entries."""
     note, add = span.note, facts.entries.add
     for index, (term, digest) in enumerate(span.entries, span.first):
@@ -202,7 +202,7 @@ def _compact(index: int, term: int, digest: Digest, note: NodeNote, facts: Facts
     facts.snapshots.append(note)
 
 
-def _span(note: NodeNote, fields: Mapping[str, Any]) -> Span:
+def _span(note: NodeNote, fields: Mapping[str, Any]) -> LogSpan:
     first, entries, before = _number(fields, "first"), _list(fields, "entries"), fields.get("previous")
     if before is not None:
         _digest(before)
@@ -210,7 +210,7 @@ def _span(note: NodeNote, fields: Mapping[str, Any]) -> Span:
         if not isinstance(pair, (list, tuple)) or len(pair) != 2 or type(pair[0]) is not int:
             raise MalformedNoteError
         _digest(pair[1])
-    return Span(first, entries, before, note)
+    return LogSpan(first, entries, before, note)
 
 
 def _number(fields: Mapping[str, Any], name: str) -> int:

@@ -24,7 +24,17 @@ from typing import TYPE_CHECKING, Any
 from ..answer import RejectedError, Verification, plural
 from ..fields import word
 from ..models.steps import show
-from .records import ANY, BASE_LEVELS, SESSION, TIME, Record, elements_of, named, read_level, read_records
+from .records import (
+    ANY,
+    BASE_LEVELS,
+    SESSION,
+    TIME,
+    TransactionRecord,
+    elements_of,
+    named,
+    read_level,
+    read_records,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -40,12 +50,14 @@ ORDERED = {"process": SESSION, "real-time": TIME}
 class Lists:
     """An index of a history's appends and reads."""
 
-    def __init__(self, records: Mapping[int, Record], budget: Budget, *, dirty_reads: bool) -> None:
+    def __init__(
+        self, records: Mapping[int, TransactionRecord], budget: Budget, *, dirty_reads: bool
+    ) -> None:
         self.dirty_reads = dirty_reads
         """Whether the level allows reads of uncommitted elements. These then order nothing."""
-        self.reads: dict[Hashable, list[tuple[Record, tuple[Hashable, ...]]]] = {}
+        self.reads: dict[Hashable, list[tuple[TransactionRecord, tuple[Hashable, ...]]]] = {}
         """By list: each reader, and the elements that it read."""
-        self.writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
+        self.writers: dict[tuple[Hashable, Hashable], list[TransactionRecord]] = {}
         """By list and element: the transactions that appended it."""
         for record in records.values():
             for step in record.steps:
@@ -56,14 +68,14 @@ class Lists:
                     found = elements_of(step)
                     self.reads.setdefault(step.register, []).append((record, found))
 
-    def appends(self, record: Record) -> list[tuple[Hashable, Hashable]]:
+    def appends(self, record: TransactionRecord) -> list[tuple[Hashable, Hashable]]:
         """Return the (list, element) pairs that only this transaction appended, failed ones aside."""
         pushed = [(step.register, step.left) for step in record.steps if step.kind == "push"]
         return [
             each for each in pushed if all(other is record or other.failed for other in self.writers[each])
         ]
 
-    def found(self, register: Hashable, by: Record | None = None) -> list[tuple[Hashable, ...]]:
+    def found(self, register: Hashable, by: TransactionRecord | None = None) -> list[tuple[Hashable, ...]]:
         """Return the reads of a list: all of them, or those of one transaction."""
         reads = self.reads.get(register, ())
         return [self.clean(register, found) for reader, found in reads if by is None or reader is by]
@@ -78,13 +90,13 @@ class Lists:
             if all(writer.complete is not None for writer in self.writers.get((register, element), ()))
         )
 
-    def committed(self, record: Record) -> bool:
+    def committed(self, record: TransactionRecord) -> bool:
         """Whether a transaction certainly took effect: it completed, or something of it was read."""
         return record.complete is not None or any(
             element in found for register, element in self.appends(record) for found in self.found(register)
         )
 
-    def overwritten(self, one: Record, other: Record) -> bool:
+    def overwritten(self, one: TransactionRecord, other: TransactionRecord) -> bool:
         """Whether an element of the first was there before one of the second."""
         return any(
             is_before(first, second, found)
@@ -94,7 +106,7 @@ class Lists:
             for found in self.found(register)
         )
 
-    def observed(self, one: Record, other: Record) -> bool:
+    def observed(self, one: TransactionRecord, other: TransactionRecord) -> bool:
         """Whether the second read an element of the first."""
         return any(
             element in found
@@ -102,7 +114,7 @@ class Lists:
             for found in self.found(register, by=other)
         )
 
-    def missed(self, one: Record, other: Record) -> bool:
+    def missed(self, one: TransactionRecord, other: TransactionRecord) -> bool:
         """Whether the first read a list without an element of the second."""
         return any(
             element not in found
@@ -110,7 +122,7 @@ class Lists:
             for found in self.found(register, by=one)
         )
 
-    def outdated(self, one: Record, other: Record) -> set[Hashable]:
+    def outdated(self, one: TransactionRecord, other: TransactionRecord) -> set[Hashable]:
         """Return the lists to which both appended, the first after a read without the second's element."""
         found = set()
         for register, element in self.appends(other):
@@ -122,7 +134,7 @@ class Lists:
         return found
 
 
-DEPENDENCIES: Mapping[str, Callable[[Lists, Record, Record], object]] = {
+DEPENDENCIES: Mapping[str, Callable[[Lists, TransactionRecord, TransactionRecord], object]] = {
     "ww": Lists.overwritten,
     "wr": Lists.observed,
     "rw": Lists.missed,
@@ -178,7 +190,9 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
     )
 
 
-def _edges(certificate: Mapping[str, Any], records: Mapping[int, Record]) -> list[tuple[Record, Record, str]]:
+def _edges(
+    certificate: Mapping[str, Any], records: Mapping[int, TransactionRecord]
+) -> list[tuple[TransactionRecord, TransactionRecord, str]]:
     """Return the edges of a cycle, each of which begins where the one before ends."""
     found = []
     for edge in certificate["edges"] if isinstance(certificate["edges"], list) else [None]:
@@ -191,7 +205,7 @@ def _edges(certificate: Mapping[str, Any], records: Mapping[int, Record]) -> lis
     return found
 
 
-def _holds(one: Record, other: Record, why: str, lists: Lists) -> bool:
+def _holds(one: TransactionRecord, other: TransactionRecord, why: str, lists: Lists) -> bool:
     """Return whether both transactions committed, and the first precedes the second for this reason."""
     # A transaction that may not have happened can be left out, which would break the cycle.
     if one is other or one.failed or other.failed or not (lists.committed(one) and lists.committed(other)):
@@ -222,7 +236,9 @@ def _rank(whys: Sequence[str]) -> int:
     return BASE_LEVELS.index("parallel-snapshot-isolation")
 
 
-def _rank_of_missed_write(rank: int, edges: Sequence[tuple[Record, Record, str]], lists: Lists) -> int:
+def _rank_of_missed_write(
+    rank: int, edges: Sequence[tuple[TransactionRecord, TransactionRecord, str]], lists: Lists
+) -> int:
     """Correct the rank of a cycle of one rw edge, any ww edges, and a path by which the reader saw a writer.
 
     Below parallel snapshot isolation a ww edge makes nothing visible, so the reader must have missed that
@@ -242,7 +258,7 @@ def _rank_of_missed_write(rank: int, edges: Sequence[tuple[Record, Record, str]]
     return rank
 
 
-def _duplicate(about: Sequence[Record], lists: Lists) -> bool:
+def _duplicate(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     return any(
         found.count(element)
         > max(
@@ -254,13 +270,13 @@ def _duplicate(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _garbage(about: Sequence[Record], lists: Lists) -> bool:
+def _garbage(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     return any(
         (register, element) not in lists.writers for register, found in _read(about[0]) for element in found
     )
 
 
-def _aborted(about: Sequence[Record], lists: Lists) -> bool:
+def _aborted(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for an element in a read that only failed transactions appended."""
     return any(
         all(writer.failed for writer in lists.writers.get((register, element), ()))
@@ -270,7 +286,7 @@ def _aborted(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _dirty(about: Sequence[Record], lists: Lists) -> bool:
+def _dirty(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for a read in which an element that was aborted stands before one that was not."""
     failed = [each for each in about if each.failed]
     return any(
@@ -281,7 +297,7 @@ def _dirty(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _incompatible(about: Sequence[Record], lists: Lists) -> bool:
+def _incompatible(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for two reads that diverge from each other, or one that reverses a writer's appends."""
     reads = [(register, lists.clean(register, found)) for each in about for register, found in _read(each)]
     if any(
@@ -298,7 +314,7 @@ def _incompatible(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _intermediate(about: Sequence[Record], lists: Lists) -> bool:
+def _intermediate(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for a read that has some of what a transaction appended to a list, and not all."""
     return any(
         first in found and second not in found
@@ -310,7 +326,7 @@ def _intermediate(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _future(about: Sequence[Record], lists: Lists) -> bool:
+def _future(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for a read with an element that only its own transaction appended, and only later."""
     return any(
         [one for one in lists.writers[step.register, later.left] if not one.failed] == [each]
@@ -324,7 +340,7 @@ def _future(about: Sequence[Record], lists: Lists) -> bool:
     )
 
 
-def _contradictory(about: Sequence[Record], lists: Lists) -> bool:
+def _contradictory(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for a transaction whose reads no snapshot explains, together with its own appends."""
     del lists
     for each in about:
@@ -345,7 +361,7 @@ def _contradictory(about: Sequence[Record], lists: Lists) -> bool:
     return False
 
 
-def _lost(about: Sequence[Record], lists: Lists) -> bool:
+def _lost(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     """Look for a transaction that appended to a list after a read that lacks another one's element.
 
     The other must have come first: either a read shows that, or each of the two missed the other's append.
@@ -360,7 +376,7 @@ def _lost(about: Sequence[Record], lists: Lists) -> bool:
 
 
 def _own_pairs(
-    record: Record, lists: Lists
+    record: TransactionRecord, lists: Lists
 ) -> Iterator[tuple[tuple[Hashable, Hashable], tuple[Hashable, Hashable]]]:
     """Yield each ordered pair of a committed transaction's appends to one list."""
     pushed = lists.appends(record) if lists.committed(record) else []
@@ -370,11 +386,11 @@ def _own_pairs(
                 yield one, other
 
 
-def _read(record: Record) -> list[tuple[Hashable, tuple[Hashable, ...]]]:
+def _read(record: TransactionRecord) -> list[tuple[Hashable, tuple[Hashable, ...]]]:
     return [(step.register, elements_of(step)) for step in record.steps if step.kind == "read"]
 
 
-FLAWS: Mapping[str, tuple[str, Callable[[Sequence[Record], Lists], bool]]] = {
+FLAWS: Mapping[str, tuple[str, Callable[[Sequence[TransactionRecord], Lists], bool]]] = {
     "duplicate-elements": ("read-uncommitted", _duplicate),
     "garbage-read": ("read-uncommitted", _garbage),
     "incompatible-order": ("read-uncommitted", _incompatible),

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 from ..answer import RejectedError, Verification, plural
 from ..fields import positions
 from ..models.steps import reveal, show
-from .records import ANY, BASE_LEVELS, SESSION, Record, held_at_first, read_level, read_records
+from .records import ANY, BASE_LEVELS, SESSION, TransactionRecord, held_at_first, read_level, read_records
 from .stated import Stated
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     )
 
 
-def _ordered(records: Mapping[int, Record], order: Sequence[int]) -> list[Record]:
+def _ordered(records: Mapping[int, TransactionRecord], order: Sequence[int]) -> list[TransactionRecord]:
     placed = set(order)
     if len(placed) < len(order):
         raise RejectedError("The certificate's order holds a transaction twice.")
@@ -113,7 +113,7 @@ def _ordered(records: Mapping[int, Record], order: Sequence[int]) -> list[Record
     return [records[position] for position in order]
 
 
-def _keep_order(ordered: Sequence[Record], snapshots: Sequence[int], *, by_process: bool) -> None:
+def _keep_order(ordered: Sequence[TransactionRecord], snapshots: Sequence[int], *, by_process: bool) -> None:
     """Check that each snapshot includes the transactions that had completed when its own was invoked."""
     ends = sorted((each.complete, place) for place, each in enumerate(ordered) if each.complete is not None)
     latest: dict[int | None, int] = {}
@@ -135,7 +135,7 @@ def _keep_order(ordered: Sequence[Record], snapshots: Sequence[int], *, by_proce
 
 
 def _replay(
-    record: Record, place: int, snapshot: int, objects: Mapping[Hashable, _Object], stated: Stated
+    record: TransactionRecord, place: int, snapshot: int, objects: Mapping[Hashable, _Object], stated: Stated
 ) -> None:
     """Run a transaction on its snapshot, and commit what it wrote."""
     if any(step.found == objects[step.register].at(snapshot, ()) for step in record.unequal):

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
     from ...budget import Budget
     from ..claim import Claim
-    from .records import Level, Record
+    from .records import Level, TransactionRecord
 
-Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[Record]]"
+Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[TransactionRecord]]"
 """By object and value or element: the transactions that wrote it."""
 UNCOMMITTED, _, MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = range(len(BASE_LEVELS))
 MAX_TRANSACTIONS: Final = 500
@@ -49,14 +49,14 @@ class Read(NamedTuple):
 class UnexplainedError(Exception):
     """A read is forbidden in every commit order."""
 
-    def __init__(self, record: Record, step: Transition, why: str) -> None:
+    def __init__(self, record: TransactionRecord, step: Transition, why: str) -> None:
         super().__init__(f"transaction {record.position} read {show(reveal(step.found))}, {why}")
 
 
 class Part:
     """A numbered subset of a history's transactions. Sets of them are bit masks."""
 
-    def __init__(self, about: Sequence[Record], level: Level, budget: Budget) -> None:
+    def __init__(self, about: Sequence[TransactionRecord], level: Level, budget: Budget) -> None:
         self.about = about
         self.rank = level.rank
         self.budget = budget
@@ -166,7 +166,7 @@ class Part:
         )
 
 
-def _precedes(one: Record, other: Record, order: int) -> bool:
+def _precedes(one: TransactionRecord, other: TransactionRecord, order: int) -> bool:
     done = one.complete is not None and one.complete < other.position
     return done and (order == TIME or (order == SESSION and one.process == other.process))
 
@@ -208,10 +208,14 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
 
 
 def _committed(
-    cited: Sequence[Record], records: Mapping[int, Record], claim: Claim, level: Level, budget: Budget
-) -> tuple[Writers, list[Record]]:
+    cited: Sequence[TransactionRecord],
+    records: Mapping[int, TransactionRecord],
+    claim: Claim,
+    level: Level,
+    budget: Budget,
+) -> tuple[Writers, list[TransactionRecord]]:
     """Return the writers of every value, and those of the named transactions that certainly committed."""
-    writers: dict[tuple[Hashable, Hashable], list[Record]] = {}
+    writers: dict[tuple[Hashable, Hashable], list[TransactionRecord]] = {}
     found: set[tuple[Hashable, Hashable]] = set()
     for record in records.values():
         for step in record.steps:
@@ -222,7 +226,7 @@ def _committed(
                 held = elements_of(step) if claim.model == "list-append" else (step.found,)
                 found.update((step.register, each) for each in held)
 
-    def is_committed(record: Record) -> bool:
+    def is_committed(record: TransactionRecord) -> bool:
         """Return whether a transaction completed, or is the only possible writer of a value that was read."""
         if record.complete is not None or record.failed or level.rank == UNCOMMITTED:
             return record.complete is not None
@@ -259,7 +263,9 @@ def _trace_registers(part: Part, writers: Writers, initial: Callable[[Any], Hash
                     part.found(each, Read(place, step.register, source))
 
 
-def _writer(record: Record, step: Transition, writers: Writers, initial: Hashable, rank: int) -> int | None:
+def _writer(
+    record: TransactionRecord, step: Transition, writers: Writers, initial: Hashable, rank: int
+) -> int | None:
     """Return the position of the transaction whose version a step read: `INITIAL`, or None if not known.
 
     Raises:
@@ -285,7 +291,7 @@ def _writer(record: Record, step: Transition, writers: Writers, initial: Hashabl
     raise UnexplainedError(record, step, why)
 
 
-def _trace_lists(part: Part, writers: Writers, records: Iterable[Record]) -> None:
+def _trace_lists(part: Part, writers: Writers, records: Iterable[TransactionRecord]) -> None:
     """Record the order of appends that all reads show, and what each read in the subset saw and missed."""
     if part.rank == UNCOMMITTED:
         raise RejectedError("At read uncommitted, a violation on lists is proved by an `anomaly`.")

@@ -56,7 +56,7 @@ class Level(NamedTuple):
     order: int
 
 
-class Record(NamedTuple):
+class TransactionRecord(NamedTuple):
     """A transaction; `complete` is None unless it is known to have committed."""
 
     position: int
@@ -89,7 +89,7 @@ def read_level(certificate: Mapping[str, Any]) -> Level:
 
 def read_records(
     certificate: Mapping[str, Any], history: History, budget: Budget
-) -> tuple[Claim, dict[int, Record]]:
+) -> tuple[Claim, dict[int, TransactionRecord]]:
     """Return the transactions of a history by their positions.
 
     Objects of different keys of the history are different, whatever their names.
@@ -114,7 +114,7 @@ def read_records(
         steps = tuple(step._replace(register=(group, step.register)) for step in steps)
         budget.charge(1 + len(steps))
         completed = claim.completed(operation)
-        records[operation.invoke] = Record(
+        records[operation.invoke] = TransactionRecord(
             operation.invoke,
             operation.process,
             operation.complete if completed else None,
@@ -175,7 +175,9 @@ def held_at_first(claim: Claim, register: Hashable) -> Hashable:
     return claim.of_key(group).start([name])[0]
 
 
-def named(certificate: Mapping[str, Any], records: Mapping[int, Record]) -> list[Record]:
+def named(
+    certificate: Mapping[str, Any], records: Mapping[int, TransactionRecord]
+) -> list[TransactionRecord]:
     """Return the transactions at the positions in `transactions`, or raise `RejectedError`."""
     found = positions(certificate, "transactions")
     if not found or not records.keys() >= set(found):

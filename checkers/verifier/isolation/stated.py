@@ -16,7 +16,7 @@ from ..models.steps import show
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from .records import Record
+    from .records import TransactionRecord
 
 ASSUMPTIONS = ("sequential-keys", "linearizable-keys", "wfr-keys")
 
@@ -47,7 +47,7 @@ class Stated:
     def __str__(self) -> str:
         return "".join(f" Also --assume {each}." for each in self.assume)
 
-    def add(self, record: Record, place: int, writer: int) -> None:
+    def add(self, record: TransactionRecord, place: int, writer: int) -> None:
         """Record the step with this index in a transaction."""
         register, position = record.steps[place].register, record.position
         if record.versions and (version := record.versions[place]) is not None:

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .steps import ILLEGAL, UNKNOWN, DataType, Request, Rule, Transition, identity, malformed
+from .steps import ILLEGAL, UNKNOWN, DataType, ModelRequest, Rule, Transition, identity, malformed
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
 
-def _consensus(request: Request) -> tuple[Transition, ...]:
+def _consensus(request: ModelRequest) -> tuple[Transition, ...]:
     if request.value is None or (request.known and request.result is None):
         raise malformed(request, "must propose a value and return one")
     decided = identity(request.result) if request.known else None

@@ -41,7 +41,7 @@ from .steps import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Mapping
 
-    from .steps import After, Request
+    from .steps import After, ModelRequest
 
 PRESENT = identity(True)
 WORDS: Mapping[str, tuple[str, str, str]] = {
@@ -53,7 +53,7 @@ WORDS: Mapping[str, tuple[str, str, str]] = {
 """For each model: its insert function, its remove function, and which element is removed."""
 
 
-def _set(request: Request) -> tuple[Transition, ...]:
+def _set(request: ModelRequest) -> tuple[Transition, ...]:
     element = identity(request.value)
     left = PRESENT if request.f == "add" else None
     if not request.known:
@@ -70,7 +70,7 @@ def _set(request: Request) -> tuple[Transition, ...]:
     return (Transition("equal", found=None if left == PRESENT else PRESENT, left=left, register=element),)
 
 
-def _buffer(request: Request) -> tuple[Transition, ...]:
+def _buffer(request: ModelRequest) -> tuple[Transition, ...]:
     put, take, which = WORDS[request.model]
     if request.f == put:
         # Null is the answer of an empty container, so as an element it would make takes ambiguous.

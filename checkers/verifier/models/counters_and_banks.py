@@ -44,12 +44,12 @@ from .steps import (
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from .steps import Request
+    from .steps import ModelRequest
 
 UNOPENED = "unopened"
 
 
-def _counter(request: Request) -> tuple[Transition, ...]:
+def _counter(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f == "read":
         return read_steps(request)
     if type(request.value) is not int:
@@ -62,7 +62,7 @@ def _counter(request: Request) -> tuple[Transition, ...]:
     return (plus,)
 
 
-def _bank(request: Request) -> tuple[Transition, ...]:
+def _bank(request: ModelRequest) -> tuple[Transition, ...]:
     overdraft = request.model == "overdraft-bank"
     if request.f == "transfer":
         kind = "overdraw" if overdraft else "transfer" if request.known else "transfer?"
@@ -74,7 +74,7 @@ def _bank(request: Request) -> tuple[Transition, ...]:
     return (Transition("balances", found=_held(request.result), left=overdraft),)
 
 
-def _bank_total(request: Request) -> tuple[Transition, ...]:
+def _bank_total(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f == "transfer" or says_nothing(request):
         return ()
     if not _are_balances(request.result):
@@ -82,7 +82,7 @@ def _bank_total(request: Request) -> tuple[Transition, ...]:
     return (Transition("total", found=_total(request.result)),)
 
 
-def _movement(request: Request) -> Hashable:
+def _movement(request: ModelRequest) -> Hashable:
     value = request.value
     if not isinstance(value, dict) or set(value) != {"from", "to", "amount"}:
         raise malformed(request, "must name the accounts `from` and `to`, and an `amount`")

@@ -29,7 +29,7 @@ from .steps import (
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from .steps import Request
+    from .steps import ModelRequest
 
 
 def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:
@@ -46,7 +46,7 @@ def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
     return Members(each for each in _members(held) if each in elements)
 
 
-def _translate(request: Request) -> tuple[Transition, ...]:
+def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f == "add":
         return (Transition("gather", left=identity(request.value)),)
     if says_nothing(request):

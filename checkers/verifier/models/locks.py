@@ -32,7 +32,7 @@ from .steps import (
     After,
     DataType,
     Merge,
-    Request,
+    ModelRequest,
     Rule,
     Transition,
     cannot_begin,
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 FREE, HELD = "free", "held"
 
 
-def _translate(request: Request) -> tuple[Transition, ...]:
+def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     if request.known and not request.applied:
         raise malformed(request, "must have been applied")
     acquires, doubt = request.f == "acquire", "" if request.known else "?"

@@ -29,12 +29,12 @@ from .steps import (
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from .steps import Request
+    from .steps import ModelRequest
 
 Entries = tuple[tuple[int | None, Any], ...]
 
 
-def _translate(request: Request) -> tuple[Transition, ...]:
+def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     if request.known and not request.applied:
         raise malformed(request, "must not be marked as not applied")
     reported = request.result if request.known else None

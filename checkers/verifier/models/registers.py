@@ -20,7 +20,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..answer import RejectedError
-from .steps import ILLEGAL, DataType, Request, Rule, Transition, always, identity, read_steps, show
+from .steps import ILLEGAL, DataType, ModelRequest, Rule, Transition, always, identity, read_steps, show
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -38,12 +38,12 @@ def _changes_nothing(step: Transition) -> bool:
     return step.found == step.left
 
 
-def _kv(request: Request) -> tuple[Transition, ...]:
+def _kv(request: ModelRequest) -> tuple[Transition, ...]:
     """Translate an operation on the register of its key: the only one, or one of a whole store's."""
     return tuple(step._replace(register=request.key) for step in _of_one_key(request))
 
 
-def _of_one_key(request: Request) -> tuple[Transition, ...]:
+def _of_one_key(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f in ("get", "read", "list"):
         return read_steps(request)
     if request.f in ("put", "write"):
@@ -59,7 +59,7 @@ def _of_one_key(request: Request) -> tuple[Transition, ...]:
     return (Transition("append", left=request.value),)
 
 
-def _cas(request: Request) -> Transition:
+def _cas(request: ModelRequest) -> Transition:
     if not isinstance(request.value, (list, tuple)) or len(request.value) != 2:
         raise RejectedError(f"Operation {request.position} is a cas, but its value is not a pair [old, new].")
     old, new = map(identity, request.value)

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from .steps import ILLEGAL, DataType, Request, Rule, Transition, cannot_begin, identity, malformed
+from .steps import ILLEGAL, DataType, ModelRequest, Rule, Transition, cannot_begin, identity, malformed
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping
@@ -41,7 +41,7 @@ class _Response(NamedTuple):
     actions: tuple[Any, ...] | None
 
 
-def _translate(request: Request) -> tuple[Transition, ...]:
+def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     try:
         asked = _asked(request)
         reported = _response(request) if request.known else None
@@ -52,7 +52,7 @@ def _translate(request: Request) -> tuple[Transition, ...]:
     return (Transition("serve", found=reported, left=asked),)
 
 
-def _asked(request: Request) -> _Asked:
+def _asked(request: ModelRequest) -> _Asked:
     value = request.value
     if request.f != "txn":
         return _Asked((), (_action(request.f, value),), ())
@@ -93,7 +93,7 @@ def _text(value: Any) -> str:
     return value
 
 
-def _response(request: Request) -> _Response:
+def _response(request: ModelRequest) -> _Response:
     result = request.result or {}
     answers = result.get("responses") if request.f == "txn" else [result]
     actions = None if answers is None else tuple(None if each is None else _answer(each) for each in answers)

@@ -31,7 +31,7 @@ class Transition(NamedTuple):
     register: Hashable = None
 
 
-class Request(NamedTuple):
+class ModelRequest(NamedTuple):
     """An operation as a model sees it.
 
     `known` is whether `result` and `applied` are meaningful. With `nil_reads_any` a read of null is legal
@@ -50,7 +50,7 @@ class Request(NamedTuple):
     key: Hashable = None
 
 
-Translation: TypeAlias = "Callable[[Request], tuple[Transition, ...]]"
+Translation: TypeAlias = "Callable[[ModelRequest], tuple[Transition, ...]]"
 After: TypeAlias = "Callable[[Transition, Any], Hashable]"
 """Maps a step and a register's value to its next value, or to `ILLEGAL`."""
 Merge: TypeAlias = "Callable[[Hashable, Any], Hashable]"
@@ -129,18 +129,18 @@ def above_ceiling(steps: Sequence[Transition], counting: Hashable = None) -> Mer
     return lambda register, held: min(held, beyond) if register == counting else held
 
 
-def read_steps(request: Request, *, register: Hashable = None) -> tuple[Transition, ...]:
+def read_steps(request: ModelRequest, *, register: Hashable = None) -> tuple[Transition, ...]:
     if says_nothing(request):
         return ()
     return (Transition("read", found=identity(request.result), register=register),)
 
 
-def says_nothing(request: Request) -> bool:
+def says_nothing(request: ModelRequest) -> bool:
     """Whether a read is legal in every state."""
     return not request.known or (request.nil_reads_any and request.result is None)
 
 
-def malformed(request: Request, rule: str) -> RejectedError:
+def malformed(request: ModelRequest, rule: str) -> RejectedError:
     """Return the error for an operation that breaks `rule`, a phrase that begins with "must"."""
     result = f" -> {show(request.result)}" if request.known else ""
     return RejectedError(

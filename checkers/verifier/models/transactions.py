@@ -19,7 +19,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .steps import DataType, Merge, Request, Restriction, Rule, Transition, cannot_begin, identity, malformed
+from .steps import (
+    DataType,
+    Merge,
+    ModelRequest,
+    Restriction,
+    Rule,
+    Transition,
+    cannot_begin,
+    identity,
+    malformed,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -45,7 +55,7 @@ def _held_of(held: Hashable, elements: frozenset[Hashable]) -> Hashable:
     return ("list", *few) if few else None
 
 
-def _registers(request: Request) -> tuple[Transition, ...]:
+def _registers(request: ModelRequest) -> tuple[Transition, ...]:
     steps: list[Transition] = []
     for kind, register, value in _answered(request, ("write", "w")):
         if kind not in READS:
@@ -55,7 +65,7 @@ def _registers(request: Request) -> tuple[Transition, ...]:
     return tuple(steps)
 
 
-def _list_append(request: Request) -> tuple[Transition, ...]:
+def _list_append(request: ModelRequest) -> tuple[Transition, ...]:
     steps: list[Transition] = []
     for kind, register, value in _answered(request, ("append",)):
         if kind not in READS:
@@ -67,7 +77,7 @@ def _list_append(request: Request) -> tuple[Transition, ...]:
     return tuple(steps)
 
 
-def _answered(request: Request, writes: tuple[str, ...]) -> list[tuple[str, Hashable, Any]]:
+def _answered(request: ModelRequest, writes: tuple[str, ...]) -> list[tuple[str, Hashable, Any]]:
     """Return the parts of a transaction, with their results where they are known."""
     asked = _parts(request, request.value, "value", writes)
     if not request.known:
@@ -84,7 +94,7 @@ def _answered(request: Request, writes: tuple[str, ...]) -> list[tuple[str, Hash
 
 
 def _parts(
-    request: Request, value: Any, which: str, writes: tuple[str, ...]
+    request: ModelRequest, value: Any, which: str, writes: tuple[str, ...]
 ) -> list[tuple[str, Hashable, Any]]:
     parts: list[tuple[str, Hashable, Any]] = []
     for part in value if isinstance(value, (list, tuple)) else (None,):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from .steps import (
     ILLEGAL,
     DataType,
-    Request,
+    ModelRequest,
     Rule,
     Transition,
     above_ceiling,
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
 VERSION, VALUE = "version", "value"
 
 
-def _pair(request: Request, value: Any) -> tuple[Any, Any]:
+def _pair(request: ModelRequest, value: Any) -> tuple[Any, Any]:
     if not isinstance(value, (list, tuple)) or len(value) != 2:
         raise malformed(request, "must have pairs of version and value")
     return value[0], value[1]
 
 
-def _translate(request: Request) -> tuple[Transition, ...]:
+def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f == "read" and request.nil_reads_any and request.result in (None, [None, None]):
         return ()
     version, found = _pair(request, request.result) if request.known else (None, None)
@@ -59,7 +59,7 @@ def _translate(request: Request) -> tuple[Transition, ...]:
     return (Transition("equal", found=old, left=new, register=VALUE), updated)
 
 
-def _translate_store(request: Request) -> tuple[Transition, ...]:
+def _translate_store(request: ModelRequest) -> tuple[Transition, ...]:
     if request.f == "get":
         return _translate(request._replace(f="read"))
     expected, value = _pair(request, request.value)

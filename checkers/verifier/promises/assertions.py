@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .rule import Evidence, Rule, place_of
+from .rule import Rule, RunEvidence, place_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[object, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[object, str]]:
     """Yield each note of an assertion that was reached and must not be, or did not hold and must."""
     for note in evidence.every_note(budget):
         if note.kind == "assertion" and note.fields.get("hit"):

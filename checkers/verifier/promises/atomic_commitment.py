@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .rule import Evidence, Rule, field
+from .rule import Rule, RunEvidence, field
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     """Yield each transaction that breaks a rule, and how."""
     every = [note for note in evidence.every_note(budget) if isinstance(note.fields.get("txn"), str)]
     yes = {_vote(note) for note in every if note.kind == "voted" and note.fields.get("yes") is True}

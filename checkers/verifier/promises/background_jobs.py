@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.promise import NodeNote
 
-from .rule import Evidence, Rule, node_of
+from .rule import Rule, RunEvidence, node_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 NOTES = {"job-end": {"job": str}, "job-start": {"job": str}}
 
 
-def _noted(evidence: Evidence, budget: Budget, *kinds: str) -> list[NodeNote]:
+def _noted(evidence: RunEvidence, budget: Budget, *kinds: str) -> list[NodeNote]:
     return [note for note in evidence.every_note(budget) if note.kind in kinds and _job(note) != "ready"]
 
 
-def _submitted(evidence: Evidence, *outcomes: str) -> set[str]:
+def _submitted(evidence: RunEvidence, *outcomes: str) -> set[str]:
     return {_job(call) for call in evidence.operations if call.f == "submit" and call.status in outcomes}
 
 
@@ -32,11 +32,11 @@ def _job(cited: NodeNote | Operation) -> str:
     return str(cited.fields.get("job") if isinstance(cited, NodeNote) else cited.value)
 
 
-def _has_waited(evidence: Evidence) -> bool:
+def _has_waited(evidence: RunEvidence) -> bool:
     return "last" in _submitted(evidence, "ok", "fail", "info")
 
 
-def _lost(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def _lost(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     ended = set(map(_job, _noted(evidence, budget, "job-end")))
     submitted = _submitted(evidence, "ok", "fail", "info")
     for job in sorted(_submitted(evidence, "ok") - ended - {"last", "very-last"}):
@@ -45,18 +45,18 @@ def _lost(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
             yield job, f"{job} was accepted, and had not ended when the drain gave up"
 
 
-def _phantoms(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def _phantoms(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     for job in sorted(set(map(_job, _noted(evidence, budget, *NOTES))) - _submitted(evidence, "ok", "info")):
         yield job, f"{job} ran without a submission that may have succeeded"
 
 
-def _repeated(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def _repeated(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     for job, starts in Counter(map(_job, _noted(evidence, budget, "job-start"))).items():
         if starts > 1:
             yield job, f"{job} started {starts} times"
 
 
-def _overlapping(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def _overlapping(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     def is_before(one: NodeNote, other: NodeNote) -> bool:
         doubt = other.margin + evidence.margins.get(one.node, 0) + evidence.margins.get(other.node, 0)
         return one.line < other.line if one.node == other.node else one.time + doubt < other.time
@@ -76,7 +76,7 @@ def _overlapping(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]
                 yield _job(start), f"{_job(start)} and {_job(other_start)} ran at once under the lock {lock}"
 
 
-def _idle(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def _idle(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     ends = _noted(evidence, budget, "job-end")
     working = {note.node for note in ends if _job(note).startswith("drain-")}
     for node in sorted({note.node for note in ends} - working) if _has_waited(evidence) else ():

@@ -14,7 +14,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ..answer import RejectedError
-from .rule import Evidence, Rule, node_of
+from .rule import Rule, RunEvidence, node_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -27,7 +27,7 @@ MIN_EXPECTED_REQUESTS = 25
 RUNS_PER_FALSE_ALARM = 10**12
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     """Yield each node that did not distribute its requests by weight."""
     for node, notes in evidence.notes.items():
         budget.charge(len(notes))

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import Field
 
     from ...budget import Budget
-    from .rule import Evidence, Rule
+    from .rule import Rule, RunEvidence
 
 OTHERS = ("check", "rule")
 """The modules of this package that are not rules."""
@@ -43,7 +43,7 @@ def rules() -> Mapping[str, Rule]:
     }
 
 
-def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Budget) -> Verification:
+def verify_broken(certificate: Mapping[str, Any], evidence: RunEvidence, budget: Budget) -> Verification:
     """Confirm that the cited notes and operations exist and concern a violation of the property.
 
     Raises:
@@ -63,7 +63,7 @@ def verify_broken(certificate: Mapping[str, Any], evidence: Evidence, budget: Bu
     return Verification(holds=True, reason=f"The run shows that {broken[about[0]]}.", checked=len(cited))
 
 
-def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budget) -> Verification:
+def verify_kept(certificate: Mapping[str, Any], evidence: RunEvidence, budget: Budget) -> Verification:
     """Confirm that these are the notes that were checked, and that nothing in the run violates the property.
 
     Raises:
@@ -86,7 +86,7 @@ def verify_kept(certificate: Mapping[str, Any], evidence: Evidence, budget: Budg
     )
 
 
-def _check_tested(rule: Rule, evidence: Evidence) -> None:
+def _check_tested(rule: Rule, evidence: RunEvidence) -> None:
     kind = next(iter(rule.notes), None)
     if kind is None and not any(each.status == "ok" and rule.judges(each) for each in evidence.operations):
         raise RejectedError("No operation that the property covers completed with ok, so nothing was tested.")
@@ -94,7 +94,7 @@ def _check_tested(rule: Rule, evidence: Evidence) -> None:
         raise RejectedError(f"No node noted {kind!r}, so nothing was tested.")
 
 
-def _check_notes(rule: Rule, evidence: Evidence) -> None:
+def _check_notes(rule: Rule, evidence: RunEvidence) -> None:
     """Reject notes that the rule would misread. One with none of several fields may not be meant for it."""
     for kind, fields in rule.notes.items():
         every = [note for own in evidence.notes.values() for note in own if note.kind == kind]

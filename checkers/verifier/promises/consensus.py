@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..models.steps import identity, show
-from .rule import Evidence, Rule
+from .rule import Rule, RunEvidence
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each decision that breaks a rule, and how."""
     every = evidence.every_note(budget)
     proposals: dict[Hashable, set[Hashable]] = {}

@@ -10,7 +10,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from ..models.steps import identity, show
-from .rule import Evidence, Rule, key_of
+from .rule import Rule, RunEvidence, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -26,7 +26,7 @@ CONVERGENCE_NANOSECONDS = 3_000_000_000
 """Nanoseconds that replicas have to agree."""
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each key that ends with two values, or with an old one."""
     budget.charge(len(evidence.operations))
     since = quiet(evidence.operations)

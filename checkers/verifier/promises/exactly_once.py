@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.promise import NodeNote
 
-from .rule import Evidence, Rule
+from .rule import Rule, RunEvidence
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     """Yield each request that was executed too often, or not at all, or routed to an ejected server."""
     times: Counter[str] = Counter()
     seen: set[tuple[str, str]] = set()

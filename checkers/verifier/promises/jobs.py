@@ -11,7 +11,7 @@ import json
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any
 
-from .rule import Evidence, Rule, position_of
+from .rule import Rule, RunEvidence, position_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 PROGRAMS = ("word-count", "sort", "join")
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[int, str]]:
     """Yield each job whose output differs from that of a sequential execution."""
     for operation in evidence.operations:
         lines = operation.value

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from .rule import Evidence, Rule, field
+from .rule import Rule, RunEvidence, field
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 BEGINS, ENDS = 0, 1
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     """Yield each lock that had two holders, and how that shows."""
     acts: dict[str, list[NodeNote]] = defaultdict(list)
     changes: dict[tuple[str, str], list[int]] = defaultdict(list)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.promise import NodeNote
 
-from .rule import Evidence, Rule
+from .rule import Rule, RunEvidence
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[str, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     """Yield each lock under which a spoiled critical section wrote."""
     budget.charge(len(evidence.operations))
     holding: set[tuple[str, int]] = set()

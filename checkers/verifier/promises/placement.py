@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .rule import Evidence, Rule, place_of
+from .rule import Rule, RunEvidence, place_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield the note of each placement that is uneven or moved too many shards."""
     for note in evidence.every_note(budget):
         groups, owners, before = (_names(note, name) for name in ("groups", "owners", "before"))

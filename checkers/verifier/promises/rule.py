@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-class Evidence(NamedTuple):
+class RunEvidence(NamedTuple):
     """The records of a run: the notes of its nodes, and the operations of its clients.
 
     `epoch` is the true time at its start, in nanoseconds, if known. `margins` bounds the clock error of
@@ -42,7 +42,7 @@ class Rule(NamedTuple):
     """
 
     promise: str
-    broken: Callable[[Evidence, Budget], Iterator[tuple[Any, str]]]
+    broken: Callable[[RunEvidence, Budget], Iterator[tuple[Any, str]]]
     subject: Callable[[NodeNote | Operation], Any]
     kept: str
     notes: Reads = MappingProxyType({})

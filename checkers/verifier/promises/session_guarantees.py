@@ -14,7 +14,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from ..models.steps import identity, show
-from .rule import Evidence, Rule, key_of
+from .rule import Rule, RunEvidence, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -86,7 +86,7 @@ def bits(numbers: int) -> Iterator[int]:
         at = text.find("1", at + 1)
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each key on which a session guarantee is violated."""
     writes, known, wrong = Known(budget), defaultdict[Any, int](int), set()
     for _, operation, session in events(evidence.operations, budget):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..answer import RejectedError
-from .rule import Evidence, Rule, place_of
+from .rule import Rule, RunEvidence, place_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield the notes in which a group claims a shard or operation that another group claims too."""
     owners: dict[str, set[str]] = {}
     claims = [(note, turn) for note in evidence.every_note(budget) for turn in _claims(note)]

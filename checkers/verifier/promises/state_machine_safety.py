@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from ..models.steps import identity, show
-from .rule import Evidence, Rule, field
+from .rule import Rule, RunEvidence, field
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _slot = field("slot")
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[Any, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each slot that had two commands or was reached by skipping another, with a description."""
     every = [
         note for note in evidence.every_note(budget) if note.kind == "applied" and type(_slot(note)) is int

@@ -13,7 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
-from .rule import Evidence, Rule, position_of
+from .rule import Rule, RunEvidence, position_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...budget import Budget
 
 
-def broken(evidence: Evidence, budget: Budget) -> Iterator[tuple[int, str]]:
+def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[int, str]]:
     """Yield the line of each operation whose answer breaks a rule, and how."""
     budget.charge(len(evidence.operations))
     answered = [each for each in evidence.operations if each.status == "ok"]

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 
-class Span(NamedTuple):
+class OperationSpan(NamedTuple):
     """The positions at which a completed operation began and ended."""
 
     invoke: int
@@ -58,7 +58,7 @@ class Window(NamedTuple):
     `held` has the values of the registers just after `past`.
     """
 
-    past: Span | None
+    past: OperationSpan | None
     future: int | None
     held: Mapping[Hashable, Hashable] | None
 
@@ -112,7 +112,7 @@ def read_window(claim: Claim, certificate: Mapping[str, Any], known: Mapping[int
         raise RejectedError(
             f"The certificate's `past` is {describe(start)}, which is not known to have completed."
         )
-    return Window(Span(span.invoke, span.complete), future, _held_after(claim, start))
+    return Window(OperationSpan(span.invoke, span.complete), future, _held_after(claim, start))
 
 
 def _held_after(claim: Claim, operation: Operation) -> dict[Hashable, Hashable]:

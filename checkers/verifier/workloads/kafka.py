@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 
-class Record(NamedTuple):
+class KafkaRecord(NamedTuple):
     """A value in a log, as one action of an operation reported it. A send may not know its offset."""
 
     log: str
@@ -31,8 +31,8 @@ class Record(NamedTuple):
 def kafka(facts: Facts) -> Iterator[Found]:
     """Yield every anomaly of a history of sends and polls."""
     writers: dict[Hashable, list[Operation]] = defaultdict(list)
-    sent: list[Record] = []
-    polled: list[Record] = []
+    sent: list[KafkaRecord] = []
+    polled: list[KafkaRecord] = []
     for operation in facts.of("send", "poll", "txn"):
         for action in shaped(operation, operation.value, list):
             match action:
@@ -52,7 +52,7 @@ def kafka(facts: Facts) -> Iterator[Found]:
         if operation.status == "info" and operation.index in committed:
             offsets = dict(enumerate(facts.offsets.get(operation.index, ())))
             sent += (
-                Record(str(action[1]), offsets.get(number), identity(action[2]), operation, number)
+                KafkaRecord(str(action[1]), offsets.get(number), identity(action[2]), operation, number)
                 for number, action in enumerate(operation.value)
                 if action[0] == "send"
             )
@@ -77,7 +77,9 @@ def kafka(facts: Facts) -> Iterator[Found]:
         yield UNTESTED
 
 
-def _committed_by(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Operation]) -> dict[int, float]:
+def _committed_by(
+    facts: Facts, polled: Sequence[KafkaRecord], only: Mapping[Any, Operation]
+) -> dict[int, float]:
     """Return a deadline for each operation that committed: its own end, or that of whoever depends on it."""
     deadlines = {operation.index: end(operation) for operation in facts.ok("send", "poll", "txn")}
     changed = True
@@ -91,13 +93,13 @@ def _committed_by(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Ope
     return deadlines
 
 
-def _add_records(operation: Operation, sent: list[Record], polled: list[Record]) -> None:
+def _add_records(operation: Operation, sent: list[KafkaRecord], polled: list[KafkaRecord]) -> None:
     for number, action in enumerate(shaped(operation, operation.result, list)):
         match action:
             case ["send", log, [int() | None as offset, value]]:
-                sent.append(Record(str(log), offset, identity(value), operation, number))
+                sent.append(KafkaRecord(str(log), offset, identity(value), operation, number))
             case ["send", log, value]:
-                sent.append(Record(str(log), None, identity(value), operation, number))
+                sent.append(KafkaRecord(str(log), None, identity(value), operation, number))
             case ["poll", dict(logs)]:
                 for log, pairs in logs.items():
                     for pair in shaped(operation, pairs or [], list):
@@ -107,7 +109,7 @@ def _add_records(operation: Operation, sent: list[Record], polled: list[Record])
                                 "value]."
                             )
                         offset = shaped(operation, pair[0], int)
-                        polled.append(Record(str(log), offset, identity(pair[1]), operation, number))
+                        polled.append(KafkaRecord(str(log), offset, identity(pair[1]), operation, number))
             case ["poll"] | ["poll", None]:
                 pass
             case _:
@@ -116,7 +118,7 @@ def _add_records(operation: Operation, sent: list[Record], polled: list[Record])
                 )
 
 
-def _conflicts(placed: Sequence[Record], writers: Mapping[Hashable, list[Operation]]) -> Iterator[Found]:
+def _conflicts(placed: Sequence[KafkaRecord], writers: Mapping[Hashable, list[Operation]]) -> Iterator[Found]:
     values, offsets = defaultdict(set), defaultdict(set)
     for each in placed:
         values[each.log, each.offset].add(each.value)
@@ -130,7 +132,7 @@ def _conflicts(placed: Sequence[Record], writers: Mapping[Hashable, list[Operati
             yield "duplicate", each.by
 
 
-def _steps(facts: Facts, polled: Sequence[Record], placed: Sequence[Record]) -> Iterator[Found]:
+def _steps(facts: Facts, polled: Sequence[KafkaRecord], placed: Sequence[KafkaRecord]) -> Iterator[Found]:
     """Each entry that a consumer gets is the next known one, unless something may have moved the consumer."""
     known = defaultdict(list)
     for log, offset in sorted({(each.log, each.offset) for each in placed}):
@@ -180,8 +182,8 @@ def _reread(facts: Facts) -> dict[str, int]:
 
 def _unpolled(
     facts: Facts,
-    sent: Sequence[Record],
-    polled: Sequence[Record],
+    sent: Sequence[KafkaRecord],
+    polled: Sequence[KafkaRecord],
     committed: Mapping[int, float],
     found: Mapping[Any, int],
 ) -> Iterator[Found]:
@@ -206,7 +208,7 @@ def _unpolled(
             yield "unseen", send.by
 
 
-def _send_order(sent: Sequence[Record], committed: Mapping[int, float]) -> Iterator[Found]:
+def _send_order(sent: Sequence[KafkaRecord], committed: Mapping[int, float]) -> Iterator[Found]:
     """No send with a higher offset is over before a send begins, or precedes it in one transaction."""
     logs = defaultdict(list)
     for each in sent:
@@ -223,7 +225,7 @@ def _send_order(sent: Sequence[Record], committed: Mapping[int, float]) -> Itera
             first_end = min(first_end, committed[each.by.index])
 
 
-def _cycles(facts: Facts, polled: Sequence[Record], only: Mapping[Any, Operation]) -> Iterator[Found]:
+def _cycles(facts: Facts, polled: Sequence[KafkaRecord], only: Mapping[Any, Operation]) -> Iterator[Found]:
     """Transactions can commit one by one, each before it ends and after all whose sends it polled."""
     sources, readers = defaultdict(set), defaultdict(set)
     for entry in polled:

@@ -4,35 +4,37 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .crash_points import Call
-from .fuse import SET_SIZE, WRITE_CACHE, Request
+from .crash_points import DiskCall
+from .fuse import SET_SIZE, WRITE_CACHE, FuseRequest
 
 if TYPE_CHECKING:
     from .inodes import Inodes
 
 
-def is_writeback(request: Request) -> bool:
+def is_writeback(request: FuseRequest) -> bool:
     """Return whether a request writes a page of a memory mapping back."""
     return request.operation == "write" and bool(request.arguments[1] & WRITE_CACHE)
 
 
-def call_of(request: Request, inodes: Inodes) -> Call | None:
+def call_of(request: FuseRequest, inodes: Inodes) -> DiskCall | None:
     """Return the call that a request stands for, or None if it changes neither contents nor names."""
     match request.operation, request.arguments:
         case ("write" | "fsync" | "fsyncdir") as kind, _:
-            return Call(kind, inodes.path(inodes[request.node]))
+            return DiskCall(kind, inodes.path(inodes[request.node]))
         case ("setattr" | "fallocate") as kind, (valid, *_) if kind == "fallocate" or valid & SET_SIZE:
-            return Call("truncate", inodes.path(inodes[request.node]))
+            return DiskCall("truncate", inodes.path(inodes[request.node]))
         case ("mkdir" | "unlink" | "rmdir") as kind, (*_, name):
-            return Call(kind, inodes.path(inodes[request.node], name))
+            return DiskCall(kind, inodes.path(inodes[request.node], name))
         case (("create" | "mknod" | "link"), (*_, name)) | ("symlink", (name, _)):
-            return Call("create", inodes.path(inodes[request.node], name))
+            return DiskCall("create", inodes.path(inodes[request.node], name))
         case (("rename" | "rename2"), (folder, *_, old, new)):
-            return Call("rename", inodes.path(inodes[folder], new), inodes.path(inodes[request.node], old))
+            return DiskCall(
+                "rename", inodes.path(inodes[folder], new), inodes.path(inodes[request.node], old)
+            )
     return None
 
 
-def needs_room(request: Request, inodes: Inodes) -> bool:
+def needs_room(request: FuseRequest, inodes: Inodes) -> bool:
     """Return whether a full disk refuses a call: it makes a file, or makes one longer."""
     match request.operation, request.arguments:
         case "write", (offset, *_):

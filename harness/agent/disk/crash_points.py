@@ -62,7 +62,7 @@ def is_disk_effect(effect: str) -> bool:
     return effect == ANY_POINT or effect.partition(" ")[0] in CALLS
 
 
-class Call(NamedTuple):
+class DiskCall(NamedTuple):
     """A call that changes the disk. `source` is the old path of a rename."""
 
     kind: str
@@ -151,7 +151,7 @@ def without_numbers(name: str) -> str:
 
 
 @dataclass
-class Trigger:
+class DiskTrigger:
     """An armed trigger (`Arm` in backends/base.py). `wanted` and the times are set for `ANY_POINT`."""
 
     trigger: str
@@ -222,7 +222,7 @@ class CrashPoints:
             0.0 if self._serving_since is None else max(0.0, now - self._serving_since)
         )
 
-    def observe(self, call: Call, now: float, *, unsynced_data: bool, truncated: bool = False) -> Point:
+    def observe(self, call: DiskCall, now: float, *, unsynced_data: bool, truncated: bool = False) -> Point:
         """Count a call, and return its point. `truncated`: its file has an unsynced truncation."""
         pattern = self._patterns.of(call.path)
         point = Point(call.kind, pattern, self._follows(call, pattern))
@@ -260,7 +260,7 @@ class CrashPoints:
             {"effect": effect, "follows": follows, **counts} for (effect, follows), counts in merged.items()
         ]
 
-    def _follows(self, call: Call, pattern: str) -> str:
+    def _follows(self, call: DiskCall, pattern: str) -> str:
         if call.kind == "fsyncdir":
             return self._unsynced_change.pop(call.path, "")
         follows = self._last_call.pop(call.source or call.path, "")
@@ -274,7 +274,7 @@ class CrashPoints:
         self._unsynced_change.setdefault(folder, f"{call.kind} {pattern}")
         return follows
 
-    def aim(self, trigger: Trigger, now: float) -> None:
+    def aim(self, trigger: DiskTrigger, now: float) -> None:
         """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""
         random, within = self._random, min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
         recovery = trigger.where.get("recovery", False)
@@ -312,17 +312,17 @@ class CrashPoints:
                 trigger.earliest = now
         trigger.latest = now + min(wait, within)
 
-    def _weight(self, point: Point, trigger: Trigger) -> float:
+    def _weight(self, point: Point, trigger: DiskTrigger) -> float:
         weight = (3 if point in self._after_truncation else 1) / (1 + self._tries[point, trigger.sort])
         return weight * (3 if self._is_rare(point) else 1) * (3 if point in self._with_unsynced_data else 1)
 
-    def _is_new_call(self, point: Point, trigger: Trigger) -> bool:
+    def _is_new_call(self, point: Point, trigger: DiskTrigger) -> bool:
         return not any(tried.effect == point.effect and sort == trigger.sort for tried, sort in self._tries)
 
     def _is_rare(self, point: Point) -> bool:
         return self._seen_serving[point] < RARE_SHARE * max(self._seen_serving.values(), default=0)
 
-    def fires(self, trigger: Trigger, call: Call, point: Point, now: float) -> bool:
+    def fires(self, trigger: DiskTrigger, call: DiskCall, point: Point, now: float) -> bool:
         """Return whether a trigger fires at this call."""
         recovery = trigger.where.get("recovery", False)
         if (
@@ -342,7 +342,7 @@ class CrashPoints:
             return trigger.skip < 0
         return self._strikes_at(trigger, point, now)
 
-    def _strikes_at(self, trigger: Trigger, point: Point, now: float) -> bool:
+    def _strikes_at(self, trigger: DiskTrigger, point: Point, now: float) -> bool:
         """Return whether a trigger that leaves the choice to the disk fires at this point."""
         recovery = trigger.where.get("recovery", False)
         if trigger.insists and trigger.wanted is not None and now < trigger.latest:

@@ -30,14 +30,14 @@ from ..event_loop import Loop
 from ..json_pipe import JsonPipe
 from . import fuse
 from .calls import call_of, is_writeback, needs_room
-from .crash_points import ANY_POINT, FAILING_CALLS, IDLE_SECONDS, Call, CrashPoints, Point, Trigger
+from .crash_points import ANY_POINT, FAILING_CALLS, IDLE_SECONDS, CrashPoints, DiskCall, DiskTrigger, Point
 from .file_system import FileSystem
 from .syncfs import HIDDEN_NAME, SyncDetector
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .fuse import Request
+    from .fuse import FuseRequest
 
 REPORT_SECONDS = 0.5
 """How often the points seen are reported."""
@@ -62,10 +62,10 @@ class FaultyDisk:
         self._last_syncfs = -SYNCFS_SECONDS
         self._points = CrashPoints(Random(seed))
         self._reported = 0
-        self._triggers: dict[str, Trigger] = {}
-        self._waiting: deque[tuple[Request, Callable[[], None]]] = deque()
+        self._triggers: dict[str, DiskTrigger] = {}
+        self._waiting: deque[tuple[FuseRequest, Callable[[], None]]] = deque()
         """The calls that can't proceed yet, each with its next step."""
-        self._delayed: dict[int, Request] = {}
+        self._delayed: dict[int, FuseRequest] = {}
         self._withheld: Callable[[], None] | None = None
         """Sends the reply to a call that was carried out before the disk froze."""
         self._frozen = self._dying = self._lose_syncs = False
@@ -92,7 +92,7 @@ class FaultyDisk:
 
     def arm(self, **fields: Any) -> None:
         """Freeze at a crash point."""
-        trigger = self._triggers[fields["trigger"]] = Trigger(**fields, restarted=self._points.is_down)
+        trigger = self._triggers[fields["trigger"]] = DiskTrigger(**fields, restarted=self._points.is_down)
         if trigger.effect == ANY_POINT:
             now = time.monotonic()
             self._points.aim(trigger, now)
@@ -175,7 +175,7 @@ class FaultyDisk:
             if _mask:  # orders and timers get their turn, however busy the disk is
                 return
 
-    def _perform(self, request: Request) -> Callable[[], None]:
+    def _perform(self, request: FuseRequest) -> Callable[[], None]:
         """Carry out a request, and return the function that answers it."""
         try:
             body = getattr(self._files, request.operation)(request, *request.arguments)
@@ -183,7 +183,7 @@ class FaultyDisk:
             return partial(self._channel.refuse, request, error.errno or errno.EIO)
         return (lambda: None) if body is None else partial(self._channel.reply, request, body)
 
-    def _write_back(self, request: Request) -> None:
+    def _write_back(self, request: FuseRequest) -> None:
         """Take a page of a memory mapping. The program has written it already, so it can't be held."""
         if request.node == self._hidden.node:
             self.detector.page_written()
@@ -200,7 +200,7 @@ class FaultyDisk:
         self.detector.on_readable()
         self._proceed()
 
-    def _enqueue(self, request: Request, step: Callable[[], None]) -> None:
+    def _enqueue(self, request: FuseRequest, step: Callable[[], None]) -> None:
         if self._dying:
             self._channel.refuse(request, errno.EIO)
         else:
@@ -213,7 +213,7 @@ class FaultyDisk:
 
     # The steps of a call that changes the disk
 
-    def _begin(self, request: Request, call: Call) -> None:
+    def _begin(self, request: FuseRequest, call: DiskCall) -> None:
         now = time.monotonic()
         truncated = self._files.inodes[request.node].contents.truncated
         point = self._points.observe(call, now, unsynced_data=bool(self._files.dirty), truncated=truncated)
@@ -227,7 +227,7 @@ class FaultyDisk:
             self._waiting.appendleft((request, partial(self._attempt, request, call)))
             self._fire(trigger, point)
 
-    def _attempt(self, request: Request, call: Call, then: Callable[[], None] | None = None) -> None:
+    def _attempt(self, request: FuseRequest, call: DiskCall, then: Callable[[], None] | None = None) -> None:
         syncs = call.kind in ("fsync", "fsyncdir")
         if self._error and call.kind in FAILING_CALLS:
             if syncs:
@@ -250,16 +250,16 @@ class FaultyDisk:
             self._withheld = answer
             then()
 
-    def _end_delay(self, request: Request) -> None:
+    def _end_delay(self, request: FuseRequest) -> None:
         if self._delayed.pop(request.unique, None) is not None:
             self._enqueue(request, lambda: self._sync(request)())  # noqa: PLW0108  the sync itself must wait
 
-    def _sync(self, request: Request) -> Callable[[], None]:
+    def _sync(self, request: FuseRequest) -> Callable[[], None]:
         return partial(self._channel.reply, request, b"") if self._lose_syncs else self._perform(request)
 
     # Triggers
 
-    def _fire(self, trigger: Trigger, point: Point) -> None:
+    def _fire(self, trigger: DiskTrigger, point: Point) -> None:
         del self._triggers[trigger.trigger]
         self._frozen = True
         where = {"phase": trigger.where.get("phase", "before"), "follows": point.follows}
@@ -269,7 +269,7 @@ class FaultyDisk:
         # A server that answers clients without waiting for the disk does so in this time.
         self._loop.after(trigger.where.get("stall", STALL_SECONDS), partial(self._emit, event))
 
-    def _give_up(self, trigger: Trigger) -> None:
+    def _give_up(self, trigger: DiskTrigger) -> None:
         """Fire a trigger without a crash point, because the server is idle."""
         if self._triggers.get(trigger.trigger) is trigger:
             del self._triggers[trigger.trigger]

@@ -28,7 +28,7 @@ from .volatile_names import VolatileNames
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .fuse import Request
+    from .fuse import FuseRequest
 
 FALLOC_FL_KEEP_SIZE = 1
 MAX_LISTED_FILES = 500
@@ -54,7 +54,7 @@ class FileSystem:
 
     # Durability
 
-    def fsync(self, request: Request, *span: int) -> bytes:
+    def fsync(self, request: FuseRequest, *span: int) -> bytes:
         inode = self.inodes[request.node]
         (inode.contents.sync_range if span else inode.contents.sync)(*span)
         self._names.sync(inode)
@@ -114,24 +114,24 @@ class FileSystem:
 
     # Contents
 
-    def open(self, _request: Request) -> bytes:
+    def open(self, _request: FuseRequest) -> bytes:
         return fuse.opened()
 
-    def release(self, request: Request) -> bytes:
+    def release(self, request: FuseRequest) -> bytes:
         self.inodes[request.node].contents.closed()
         return b""
 
-    def read(self, request: Request, offset: int, size: int, flags: int) -> bytes:
+    def read(self, request: FuseRequest, offset: int, size: int, flags: int) -> bytes:
         _require_alignment(flags, offset, size)
         return os.pread(self.inodes[request.node].descriptor, size, offset)
 
-    def write(self, request: Request, offset: int, _how: int, flags: int) -> bytes:
+    def write(self, request: FuseRequest, offset: int, _how: int, flags: int) -> bytes:
         _require_alignment(flags, offset, len(request.data))
         count = self._to_change(request).contents.write(request.data, offset)
         self.ranges.wrote(request)
         return fuse.written(count)
 
-    def fallocate(self, request: Request, offset: int, length: int, mode: int) -> bytes:
+    def fallocate(self, request: FuseRequest, offset: int, length: int, mode: int) -> bytes:
         if mode & ~FALLOC_FL_KEEP_SIZE:
             raise OSError(errno.EOPNOTSUPP, "holes can't be punched")
         inode = self._to_change(request)
@@ -142,20 +142,20 @@ class FileSystem:
             inode.contents.resize(offset + length)
         return b""
 
-    def lseek(self, request: Request, offset: int, whence: int) -> bytes:
+    def lseek(self, request: FuseRequest, offset: int, whence: int) -> bytes:
         return fuse.position(os.lseek(self.inodes[request.node].descriptor, offset, whence))
 
-    def _to_change(self, request: Request) -> Inode:
+    def _to_change(self, request: FuseRequest) -> Inode:
         inode = self.inodes[request.node]
         self.dirty.add(inode)
         return inode
 
     # Attributes
 
-    def getattr(self, request: Request) -> bytes:
+    def getattr(self, request: FuseRequest) -> bytes:
         return fuse.attributes(self.inodes[request.node].stat())
 
-    def setattr(self, request: Request, valid: int, size: int, *fields: int) -> bytes:
+    def setattr(self, request: FuseRequest, valid: int, size: int, *fields: int) -> bytes:
         atime, mtime, atime_ns, mtime_ns, mode, user, group = fields
         inode = self.inodes[request.node]
         if valid & fuse.SET_SIZE:
@@ -173,15 +173,15 @@ class FileSystem:
             os.utime(inode.link, ns=(accessed, modified))
         return fuse.attributes(inode.stat())
 
-    def readlink(self, request: Request) -> bytes:
+    def readlink(self, request: FuseRequest) -> bytes:
         return os.readlink(b"", dir_fd=self.inodes[request.node].descriptor)
 
-    def statfs(self, _request: Request) -> bytes:
+    def statfs(self, _request: FuseRequest) -> bytes:
         return fuse.statistics(os.statvfs("."), full=self.full)
 
     # Looking names up
 
-    def lookup(self, request: Request, name: str) -> bytes:
+    def lookup(self, request: FuseRequest, name: str) -> bytes:
         return self.entry(self.inodes.find(self.inodes[request.node], name))
 
     def entry(self, inode: Inode) -> bytes:
@@ -189,10 +189,10 @@ class FileSystem:
         self.inodes.remember(inode)
         return fuse.entry(inode.node, inode.stat())
 
-    def forget(self, request: Request, lookups: int) -> None:
+    def forget(self, request: FuseRequest, lookups: int) -> None:
         self._forget(request.node, lookups)
 
-    def batch_forget(self, request: Request) -> None:
+    def batch_forget(self, request: FuseRequest) -> None:
         for node, lookups in fuse.forgotten(request):
             self._forget(node, lookups)
 
@@ -202,10 +202,10 @@ class FileSystem:
         if not inode.lookups and not inode.stat().st_nlink:
             self.dirty.discard(inode)
 
-    def opendir(self, _request: Request) -> bytes:
+    def opendir(self, _request: FuseRequest) -> bytes:
         return fuse.opened(next(self._handles))
 
-    def readdir(self, request: Request, handle: int, offset: int, size: int) -> bytes:
+    def readdir(self, request: FuseRequest, handle: int, offset: int, size: int) -> bytes:
         if offset == 0 or handle not in self._listings:
             folder = Path(self._path(request))
             # Not by way of "..", which can lead into our own mount and so wait for this process.
@@ -221,39 +221,39 @@ class FileSystem:
             body += entry
         return bytes(body)
 
-    def releasedir(self, _request: Request, handle: int) -> bytes:
+    def releasedir(self, _request: FuseRequest, handle: int) -> bytes:
         self._listings.pop(handle, None)
         return b""
 
     # Changing names
 
-    def create(self, request: Request, mode: int, name: str) -> bytes:
+    def create(self, request: FuseRequest, mode: int, name: str) -> bytes:
         return self.mknod(request, mode, 0, name) + fuse.opened()
 
-    def tmpfile(self, request: Request, mode: int) -> bytes:
+    def tmpfile(self, request: FuseRequest, mode: int) -> bytes:
         inode = self.inodes.adopt(os.open(self._path(request), os.O_TMPFILE | os.O_RDWR, mode))
         self._give_to_caller(request, inode)
         return self.entry(inode) + fuse.opened()
 
-    def mknod(self, request: Request, mode: int, device: int, name: str) -> bytes:
+    def mknod(self, request: FuseRequest, mode: int, device: int, name: str) -> bytes:
         os.mknod(self._path(request, name), mode, device)
         return self._created(request, name)
 
-    def mkdir(self, request: Request, mode: int, name: str) -> bytes:
+    def mkdir(self, request: FuseRequest, mode: int, name: str) -> bytes:
         Path(self._path(request, name)).mkdir(mode)
         return self._created(request, name)
 
-    def symlink(self, request: Request, name: str, target: str) -> bytes:
+    def symlink(self, request: FuseRequest, name: str, target: str) -> bytes:
         os.symlink(target, name, dir_fd=self.inodes[request.node].descriptor)
         return self._created(request, name)
 
-    def link(self, request: Request, node: int, name: str) -> bytes:
+    def link(self, request: FuseRequest, node: int, name: str) -> bytes:
         inode, path = self.inodes[node], self._path(request, name)
         volatile_names.link(inode, path)
         self._names.created(path, self.inodes[request.node], inode)
         return self.entry(inode)
 
-    def unlink(self, request: Request, name: str) -> bytes:
+    def unlink(self, request: FuseRequest, name: str) -> bytes:
         folder, path = self.inodes[request.node], self._path(request, name)
         inode = self.inodes.find(folder, name)
         (os.rmdir if request.operation == "rmdir" else os.unlink)(path)
@@ -262,10 +262,10 @@ class FileSystem:
 
     rmdir = unlink
 
-    def rename(self, request: Request, node: int, old: str, new: str) -> bytes:
+    def rename(self, request: FuseRequest, node: int, old: str, new: str) -> bytes:
         return self.rename2(request, node, 0, old, new)
 
-    def rename2(self, request: Request, node: int, flags: int, old: str, new: str) -> bytes:
+    def rename2(self, request: FuseRequest, node: int, flags: int, old: str, new: str) -> bytes:
         source, target = self.inodes[request.node], self.inodes[node]
         paths = self.inodes.path(source, old), self.inodes.path(target, new)
         replaced = None
@@ -278,17 +278,17 @@ class FileSystem:
         self._names.renamed(*paths, (source, target), replaced, flags)
         return b""
 
-    def _path(self, request: Request, name: str = "") -> str:
+    def _path(self, request: FuseRequest, name: str = "") -> str:
         return self.inodes.path(self.inodes[request.node], name)
 
-    def _created(self, request: Request, name: str) -> bytes:
+    def _created(self, request: FuseRequest, name: str) -> bytes:
         folder = self.inodes[request.node]
         inode = self.inodes.find(folder, name)
         self._give_to_caller(request, inode)
         self._names.created(self._path(request, name), folder, inode)
         return self.entry(inode)
 
-    def _give_to_caller(self, request: Request, inode: Inode) -> None:
+    def _give_to_caller(self, request: FuseRequest, inode: Inode) -> None:
         if (request.user, request.group) != (os.geteuid(), os.getegid()):
             inherits_group = self.inodes[request.node].stat().st_mode & stat.S_ISGID
             os.chown(inode.link, request.user, -1 if inherits_group else request.group)

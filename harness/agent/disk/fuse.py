@@ -81,7 +81,7 @@ _OPERATIONS = {
 }
 
 
-class Request(NamedTuple):
+class FuseRequest(NamedTuple):
     """One request. `node` is the file that it is about, or the folder of the name that it is about."""
 
     operation: str
@@ -112,7 +112,7 @@ class Channel:
         self._last_reply = 0
         self._buffer = memoryview(bytearray(MAX_WRITE_BYTES + 4096))
 
-    def receive(self) -> Request | None:
+    def receive(self) -> FuseRequest | None:
         """Return the next request for the file system, or None if none waits.
 
         Raises:
@@ -131,7 +131,7 @@ class Channel:
             elif request.operation != "interrupt":  # calls on a disk are not interrupted by signals
                 return request
 
-    def reply(self, request: Request, body: bytes, error: int = 0) -> None:
+    def reply(self, request: FuseRequest, body: bytes, error: int = 0) -> None:
         self._last_reply = time.monotonic_ns()
         with suppress(FileNotFoundError):  # the kernel has given the request up
             os.write(self.descriptor, _REPLY.pack(_REPLY.size + len(body), -error, request.unique) + body)
@@ -144,7 +144,7 @@ class Channel:
         longest_tick = 20_000_000
         time.sleep(max(0, self._last_reply + CACHE_NANOSECONDS + longest_tick - time.monotonic_ns()) / 1e9)
 
-    def refuse(self, request: Request, error: int) -> None:
+    def refuse(self, request: FuseRequest, error: int) -> None:
         """Answer a request with an errno."""
         self.reply(request, b"", error)
 
@@ -154,16 +154,16 @@ def unmount(folder: Path) -> None:
     call("umount2", bytes(folder), MNT_DETACH)
 
 
-def _parse(message: memoryview) -> Request:
+def _parse(message: memoryview) -> FuseRequest:
     _, opcode, unique, node, user, group, thread = _REQUEST.unpack_from(message)
     if opcode not in _OPERATIONS:
-        return Request("unknown", unique, node, user, group, (), b"")
+        return FuseRequest("unknown", unique, node, user, group, (), b"")
     operation, fields, names = _OPERATIONS[opcode]
     arguments = fields.unpack_from(message, _REQUEST.size)
     data = bytes(message[_REQUEST.size + fields.size :])
     if names:
         arguments += tuple(map(os.fsdecode, data.split(b"\0")[:names]))
-    return Request(operation, unique, node, user, group, arguments, data, thread)
+    return FuseRequest(operation, unique, node, user, group, arguments, data, thread)
 
 
 def _negotiate(readahead: int, offered: int) -> bytes:
@@ -223,6 +223,6 @@ def statistics(found: os.statvfs_result, *, full: bool) -> bytes:
     return pack("=5Q3I28x", *counts, found.f_bsize, found.f_namemax, found.f_frsize)
 
 
-def forgotten(request: Request) -> list[tuple[int, int]]:
+def forgotten(request: FuseRequest) -> list[tuple[int, int]]:
     """Return the nodes of a `batch_forget`, each with the number of its lookups to forget."""
     return list(iter_unpack("=QQ", request.data))

@@ -13,7 +13,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from .fuse import WRITE_CACHE, Request
+from .fuse import WRITE_CACHE, FuseRequest
 
 MSYNC = {"x86_64": "26", "aarch64": "227"}.get(platform.machine())
 """The number of the system call."""
@@ -30,7 +30,7 @@ class SyncRanges:
         self._mapped: dict[int, tuple[int, int, float]] = {}
         """By file: the range of the pages that were written back, and when."""
 
-    def wrote(self, request: Request) -> None:
+    def wrote(self, request: FuseRequest) -> None:
         start, how, flags = request.arguments
         end = start + len(request.data)
         if how & WRITE_CACHE:
@@ -41,7 +41,7 @@ class SyncRanges:
             continues = (node, high) == (request.node, start)  # a large write comes in pieces
             self._synchronous[request.thread] = request.node, low if continues else start, end
 
-    def with_range(self, request: Request) -> Request:
+    def with_range(self, request: FuseRequest) -> FuseRequest:
         """Return the request, with a start and an end as its arguments if it syncs only these bytes."""
         if request.operation != "fsync":
             return request

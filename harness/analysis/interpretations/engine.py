@@ -23,7 +23,7 @@ from splitbrain.checkers.result import CheckResult
 from splitbrain.histories.history import OK
 
 from ...errors import UsageError
-from ..deciding import Case, decide
+from ..deciding import HistoryToDecide, decide
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -37,7 +37,7 @@ BASE_CONFIGURATIONS, CONFIGURATIONS_PER_OPERATION = 2_000_000, 100
 """Search configurations per alternative, so that a hard one leaves time for the others."""
 RAN_OUT = "time or memory ran out before all other interpretations were tried."
 
-Source: TypeAlias = "Callable[[CheckResult, Case], Iterable[Alternative]]"
+Source: TypeAlias = "Callable[[CheckResult, HistoryToDecide], Iterable[Alternative]]"
 """Yields the alternatives to a verdict on a case, the likeliest first."""
 
 
@@ -46,7 +46,7 @@ class Alternative(NamedTuple):
 
     reason: str
     """What the user is told if the verdict depends on this alternative."""
-    cases: Sequence[Case] = ()
+    cases: Sequence[HistoryToDecide] = ()
     """The file under this meaning, which is valid if all cases are. Without any, the evidence suffices."""
     assumption: str = ""
     """Completes "The history is invalid even if", for a remark on a violation that survives."""
@@ -60,7 +60,7 @@ class Alternative(NamedTuple):
     """The alternatives to a violation that survives this one."""
 
 
-def reconsider(first: CheckResult, case: Case, source: Source) -> tuple[CheckResult, list[str]]:
+def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a case once the alternatives of a source have been tried, and remarks."""
     case = case._replace(budget=_share_of(case.budget, first))
     survivors, remarks = _Survivors(first), list[str]()

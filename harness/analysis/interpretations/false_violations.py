@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
-    from ..deciding import Case
+    from ..deciding import HistoryToDecide
 
 UNWRITTEN_VALUE_ANOMALIES = frozenset({"garbage-read", "duplicate-elements"})
 """Transaction anomalies that involve a value that was never written."""
@@ -36,7 +36,7 @@ TOTAL_QUEUE = (
 )
 
 
-def in_a_file(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield the alternatives for a history that another tool has written."""
     history, model = case.history, case.model
     is_guessed = not case.options.states_model and not (history.tested and history.tested.model)
@@ -49,7 +49,7 @@ def in_a_file(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
         yield from _of_jepsens_checkers(invalid, case)
 
 
-def of_the_table(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+def of_the_table(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield each set of the table's changes, the small ones first, then its proposals that stand alone."""
     proposals = list(_proposals(invalid, case))
     changes = [each for each in proposals if each.change is not None]
@@ -65,7 +65,7 @@ def of_the_table(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
             yield Alternative(reason, [each._replace(initial=found[0]) for each in proposal.cases])
 
 
-def _proposals(invalid: CheckResult, case: Case) -> Iterator[Proposal]:
+def _proposals(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Proposal]:
     of_values, of_jepsen = _may_be_of_values(invalid), is_from_jepsen(case.history)
     for row in TABLE:
         if row.option and getattr(case.options, row.option) is not None:
@@ -77,7 +77,9 @@ def _proposals(invalid: CheckResult, case: Case) -> Iterator[Proposal]:
             yield proposal
 
 
-def _changed(invalid: CheckResult, case: Case, chosen: Sequence[Proposal]) -> Iterator[Alternative]:
+def _changed(
+    invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]
+) -> Iterator[Alternative]:
     """Yield some changes together: with the stated initial state, then with the one that reads show."""
     try:
         for proposal in chosen:
@@ -96,7 +98,7 @@ def _changed(invalid: CheckResult, case: Case, chosen: Sequence[Proposal]) -> It
         yield alternative._replace(is_likelier=blames_lone_read and not chosen)
 
 
-def _named(invalid: CheckResult, case: Case, chosen: Sequence[Proposal]) -> Alternative:
+def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]) -> Alternative:
     words, flags = listed([each.words for each in chosen]), " ".join(each.flags for each in chosen)
     reason = f"The history is valid if {words}: use {flags}. Otherwise: {invalid.reason}"
     return Alternative(reason, [case], f"{words} ({flags})")
@@ -111,7 +113,7 @@ def _may_be_of_values(invalid: CheckResult) -> bool:
     return not anomalies or None in anomalies or not anomalies.isdisjoint(UNWRITTEN_VALUE_ANOMALIES)
 
 
-def _of_jepsens_checkers(invalid: CheckResult, case: Case) -> Iterator[Alternative]:
+def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield remarks for users who know the history as one that passes, by a more lenient checker."""
     options, lenient = case.options, replace(case.options, nil_reads="any")
     is_for_knossos = case.model.name in REGISTERS and options.consistency not in OF_REGISTERS
@@ -125,7 +127,7 @@ def _of_jepsens_checkers(invalid: CheckResult, case: Case) -> Iterator[Alternati
         yield Alternative(TOTAL_QUEUE, [as_jobs], only_remarks=True)
 
 
-def _may_rest_on_nil(invalid: CheckResult, case: Case) -> bool:
+def _may_rest_on_nil(invalid: CheckResult, case: HistoryToDecide) -> bool:
     """Return whether the witness may depend on a read of nil."""
     proof, history = invalid.certificate, case.history
     if proof is None or "operations" not in proof or "past" not in proof:

@@ -33,15 +33,15 @@ if TYPE_CHECKING:
     from splitbrain.histories.dialects.log import Log
     from splitbrain.histories.dialects.reading import Question
 
-    from ..deciding import Case
+    from ..deciding import HistoryToDecide
     from ..options import CheckOptions
 
-Prepare: TypeAlias = "Callable[[History, CheckOptions, Budget], Case]"
+Prepare: TypeAlias = "Callable[[History, CheckOptions, Budget], HistoryToDecide]"
 MAX_NAMED = 12
 
 
 def try_other_readings(
-    result: CheckResult, case: Case, stated: CheckOptions, prepare: Prepare
+    result: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
 ) -> tuple[CheckResult, list[str]]:
     """Return the verdict, which is unknown if it depends on an open field, and remarks.
 
@@ -61,7 +61,7 @@ def try_other_readings(
     return result, remarks + said
 
 
-def _unchecked_functions(case: Case) -> list[str]:
+def _unchecked_functions(case: HistoryToDecide) -> list[str]:
     """Return the functions whose results the reader dropped, or a model that nobody chose doesn't look at."""
     dropped = [each.function for each in case.history.notes if isinstance(each, DroppedResults)]
     return [*dropped, *(() if case.options.states_model else unjudged_results(case.history, case.model))]
@@ -84,7 +84,7 @@ def _unexplained(
 
 
 def _other_readings(
-    log: Log, stated: CheckOptions, prepare: Prepare, first: CheckResult, case: Case
+    log: Log, stated: CheckOptions, prepare: Prepare, first: CheckResult, case: HistoryToDecide
 ) -> Iterator[Alternative]:
     from .false_violations import of_the_table  # noqa: PLC0415  only for logs with open fields
 

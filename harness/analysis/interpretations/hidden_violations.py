@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
-    from ..deciding import Case
+    from ..deciding import HistoryToDecide
 
 ABSENT = r"not.?(found|exist)|no.?such|no.?key|no.?rows|missing|absent|KeyError|NoNode|\bnil\b|\b404\b"
 """Errors that a store may return for a missing key."""
 
 
-def in_any_history(valid: CheckResult, case: Case) -> Iterator[Alternative]:
+def in_any_history(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield the alternatives that also the history of a run can have, although it records how it is read."""
     yield from _narrow_guess(valid, case)
     if case.options.order is None and needs_time_order(case.history):
@@ -38,7 +38,7 @@ def in_any_history(valid: CheckResult, case: Case) -> Iterator[Alternative]:
             )
 
 
-def in_a_file(valid: CheckResult, case: Case) -> Iterator[Alternative]:
+def in_a_file(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield the alternatives for a history that another tool has written."""
     yield from in_any_history(valid, case)
     for doubt in (each for each in case.history.notes if isinstance(each, Doubt)):
@@ -46,7 +46,7 @@ def in_a_file(valid: CheckResult, case: Case) -> Iterator[Alternative]:
     yield from _failed_reads(case)
 
 
-def by_time_stamps(case: Case) -> Case:
+def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
     """Return a case in the order of its time stamps.
 
     Raises:
@@ -57,7 +57,7 @@ def by_time_stamps(case: Case) -> Case:
     return case._replace(history=by_time(case.history))
 
 
-def _narrow_guess(valid: CheckResult, case: Case) -> Iterator[Alternative]:
+def _narrow_guess(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Doubt a model that nobody named, if programs that promise more may log the same shapes."""
     model, tested = case.model, case.history.tested
     is_named = case.options.states_model or (tested is not None and tested.model == model.name)
@@ -69,7 +69,7 @@ def _narrow_guess(valid: CheckResult, case: Case) -> Iterator[Alternative]:
         )
 
 
-def _failed_reads(case: Case) -> Iterator[Alternative]:
+def _failed_reads(case: HistoryToDecide) -> Iterator[Alternative]:
     """Doubt the failures of reads whose error may say that the key has no value."""
     history = case.history
     if not history.errors or case.options.null is not None:

@@ -80,7 +80,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History
 
-    from ..deciding import Case
+    from ..deciding import HistoryToDecide
     from ..options import CheckOptions
 
 EVIDENCE_MIN_OPERATIONS = 10
@@ -101,7 +101,7 @@ class Proposal(NamedTuple):
     words: str
     flags: str = ""
     change: Callable[[History], History] | None = None
-    cases: Sequence[Case] = ()
+    cases: Sequence[HistoryToDecide] = ()
     shows_initial: History | None = None
     """If given, the cases may also begin with the initial state that this history shows."""
 
@@ -110,7 +110,7 @@ class Interpretation(NamedTuple):
     """A row of the table. It is not tried once the caller has stated its `option`."""
 
     option: str
-    propose: Callable[[Case], Proposal | None]
+    propose: Callable[[HistoryToDecide], Proposal | None]
     of_values: bool = False
     """Whether it can only explain a read of a value that was never written."""
     of_jepsen: bool = True
@@ -119,7 +119,7 @@ class Interpretation(NamedTuple):
     """Transforms a history according to the value of the option."""
 
 
-def _one_client(case: Case) -> Proposal | None:
+def _one_client(case: HistoryToDecide) -> Proposal | None:
     history = case.history
     if len(history) < EVIDENCE_MIN_OPERATIONS or len(set(history.process)) > 1:
         return None
@@ -136,7 +136,7 @@ def _one_client(case: Case) -> Proposal | None:
     )
 
 
-def _joined_logs(case: Case) -> Proposal | None:
+def _joined_logs(case: HistoryToDecide) -> Proposal | None:
     level = case.options.consistency
     if level not in (None, LINEARIZABLE) and not (level in LEVELS and is_strong(level)):
         return None  # no order between clients was asked for
@@ -153,7 +153,7 @@ def _joined_logs(case: Case) -> Proposal | None:
     )
 
 
-def _joined_runs(case: Case) -> Proposal | None:
+def _joined_runs(case: HistoryToDecide) -> Proposal | None:
     if isinstance(case.model, WorkloadModel):
         return None  # a pause before the final reads is part of the test
     runs = joined_runs(case.history, by_pauses=not order.is_from_jepsen(case.history))
@@ -169,13 +169,13 @@ def _joined_runs(case: Case) -> Proposal | None:
     )
 
 
-def _time_stamps(case: Case) -> Proposal | None:
+def _time_stamps(case: HistoryToDecide) -> Proposal | None:
     if not order.is_out_of_order(case.history):
         return None
     return Proposal("its time stamps, and not its lines, are in the order of events", "--order time", by_time)
 
 
-def _clocks(case: Case) -> Proposal | None:
+def _clocks(case: HistoryToDecide) -> Proposal | None:
     if case.model.dependencies or isinstance(case.model, WorkloadModel):
         return None  # the evidence is read from single operations
     state = stated_state(case.history, case.model, case.options, case.budget)
@@ -185,13 +185,13 @@ def _clocks(case: Case) -> Proposal | None:
     return Proposal(words, "--order clocks", order.by_several_clocks)
 
 
-def _numbers(case: Case) -> Proposal | None:
+def _numbers(case: HistoryToDecide) -> Proposal | None:
     if not values.are_numbers_text(case.history):
         return None
     return Proposal("strings of digits are read as numbers", "--numbers text", values.as_numbers)
 
 
-def _null(case: Case) -> Proposal | None:
+def _null(case: HistoryToDecide) -> Proposal | None:
     word = values.null_word(case.history)
     if word is None:
         return None
@@ -200,7 +200,7 @@ def _null(case: Case) -> Proposal | None:
     return Proposal(f"{quoted} means that there was no value", f"--null {quoted}", change)
 
 
-def _timeouts(case: Case) -> Proposal | None:
+def _timeouts(case: HistoryToDecide) -> Proposal | None:
     history = case.history
     lost = outcomes.lost_answers(history)
     changes = [index for index in lost if history.functions[history.f[index]] not in case.model.observers]
@@ -210,7 +210,7 @@ def _timeouts(case: Case) -> Proposal | None:
     return Proposal(words, "--rename fail=info", outcomes.as_unknown)
 
 
-def _named_locks(case: Case) -> Proposal | None:
+def _named_locks(case: HistoryToDecide) -> Proposal | None:
     """Propose that the values of locks, which no model of a lock looks at, are their names."""
     history, names = case.history, case.history.values
     if set(case.model.functions) != {"acquire", "release"} or case.options.keyed != "auto" or history.tested:
@@ -223,7 +223,7 @@ def _named_locks(case: Case) -> Proposal | None:
     return Proposal(words, "--map key=value", values.keyed_by_value)
 
 
-def _other_model(case: Case) -> Proposal | None:
+def _other_model(case: HistoryToDecide) -> Proposal | None:
     guessed, history = case.model, case.history
     if case.options.states_model or not guessed.alike:
         return None
@@ -288,7 +288,7 @@ def _was_overtaken(history: History) -> bool:
     return False
 
 
-def _values_not_logged(case: Case) -> Proposal | None:
+def _values_not_logged(case: HistoryToDecide) -> Proposal | None:
     if case.model.name not in (*REGISTERS, "rw-register") or values.begins_with_written_values(case.history):
         return None
     if "append" in case.history.functions:
@@ -336,7 +336,7 @@ def as_stated(history: History, options: CheckOptions) -> History:
     return history
 
 
-def other_initial_state(case: Case, suspect: Any = None) -> tuple[InitialState, Proposal] | None:
+def other_initial_state(case: HistoryToDecide, suspect: Any = None) -> tuple[InitialState, Proposal] | None:
     """Return the initial state that the reads of a history show, unless the caller has stated one."""
     starts_empty = case.history.tested is not None and case.history.tested.starts_empty
     if case.options.states_initial or starts_empty or isinstance(case.model, WorkloadModel):

@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History
 
-    from ..deciding import Case
+    from ..deciding import HistoryToDecide
 
 STEPS_PER_CALL, MIN_STEPS = 50, 20_000
 """The limit on the search of one key."""
 
 
-def guess_ranks(case: Case, proof: Mapping[str, Any]) -> Mapping[int, int]:
+def guess_ranks(case: HistoryToDecide, proof: Mapping[str, Any]) -> Mapping[int, int]:
     """Rank the operations in each client's order and, as far as possible, in a linearization of each key."""
     history = case.history
     by_process: dict[int, list[int]] = {}
@@ -49,7 +49,7 @@ def guess_ranks(case: Case, proof: Mapping[str, Any]) -> Mapping[int, int]:
     return ranks
 
 
-def _linearization_edges(case: Case, proof: Mapping[str, Any]) -> Iterator[tuple[int, int]]:
+def _linearization_edges(case: HistoryToDecide, proof: Mapping[str, Any]) -> Iterator[tuple[int, int]]:
     """Yield the order of each key's linearization, but none among the reads between two changes."""
     model, initial = case.model.starting(proof["initial"])
     options = {name: proof[name] for name in ("keyed", "nil_reads", "failed_cas")}

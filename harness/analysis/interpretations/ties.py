@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.histories.time_order import Handoff, by_time, ties
 
-from ..deciding import Case, decide
+from ..deciding import HistoryToDecide, decide
 from .engine import withdrawn
 from .tie_guess import guess_ranks
 
@@ -41,7 +41,7 @@ UNDECIDED = (
 )
 
 
-def keep_client_order(valid: CheckResult, case: Case) -> tuple[CheckResult, History]:
+def keep_client_order(valid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, History]:
     """Return the verdict on a history that is valid while ties overlap, and the history that shows it."""
     history, tied = case.history, ties(case.history)
 

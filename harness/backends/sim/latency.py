@@ -33,7 +33,7 @@ LATEST_COPY: Final = 20
 """A duplicate comes up to this many latencies after its original, so that other messages get in between."""
 
 
-class Order:
+class ArrivalOrder:
     """When the newest message of a link arrives: the next one comes no earlier."""
 
     __slots__ = ("latest",)
@@ -51,7 +51,7 @@ class Lane:
     __slots__ = ("count", "fates", "joins_peers", "key", "order", "overrides")
 
     def __init__(
-        self, key: int, order: Order, overrides: Mapping[int, Override] | None, *, joins_peers: bool
+        self, key: int, order: ArrivalOrder, overrides: Mapping[int, Override] | None, *, joins_peers: bool
     ) -> None:
         self.key = key
         self.fates = key ^ WORD
@@ -84,7 +84,7 @@ class Schedule:
         self._boot = environment.boot
         self._settled = False
         self._lanes: dict[tuple[str, str, str], Lane] = {}
-        self._orders: dict[tuple[str, str], Order] = {}
+        self._orders: dict[tuple[str, str], ArrivalOrder] = {}
         self.recorded: list[Override] | None = [] if record else None
         self._draw_from(seed, environment, overrides)
 
@@ -127,7 +127,7 @@ class Schedule:
         if lane is None:
             lane = Lane(
                 stream(self._seed, "network", source, destination, kind),
-                self._orders.setdefault((source, destination), Order()),
+                self._orders.setdefault((source, destination), ArrivalOrder()),
                 self._overrides.get((source, destination, kind)),
                 # Client connections keep order and never duplicate, since a client may count answers.
                 joins_peers=source in self._peers and destination in self._peers,

@@ -23,7 +23,7 @@ from ...conclusion.summary import conclude
 from ...conclusion.tally import Tally
 from ...runner.prepare import RunOptions
 from ...spec.options import run_words
-from ...store.run_journals import FAILED, Run
+from ...store.run_journals import FAILED, RunResult
 from ...support.subcommand import Subcommand
 from ...verdict import Cause
 
@@ -52,7 +52,7 @@ class Search(Struct, frozen=True, kw_only=True):
     seeds: int | None = None
 
 
-class BugSearchResult(Run, frozen=True, kw_only=True):
+class BugSearchResult(RunResult, frozen=True, kw_only=True):
     """The result of a search: that of its first failing run, if any, with the `runs` and `seconds` of all.
 
     `summary` is the first violation of that run, and `replay` the command that repeats it.

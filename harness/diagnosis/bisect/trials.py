@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ...replay.file import Replay
     from ...spec.run_spec import RunSpec
-    from ...store.run_journals import Run
+    from ...store.run_journals import RunResult
     from .tree import Tree
 
 EXTRA_SECONDS = 1.0
@@ -47,7 +47,7 @@ class Shown(NamedTuple):
     reason: str = ""
     objection: str = ""
     """Why a run that was carried out did not pass: a violation, or what left it undecided."""
-    run: Run | None = None
+    run: RunResult | None = None
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from itertools import chain, repeat, takewhile
 from traceback import walk_stack, walk_tb
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...simulation.simulate import Outcome, simulate
+from ...simulation.simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
     from types import CodeType, FrameType
@@ -78,7 +78,7 @@ def is_own(module: str) -> bool:
 
 def execute(
     case: RunSpec, resolved: Resolved, *, until: int | None = None, trace: bool = False
-) -> tuple[Outcome, list[HandledEvent]]:
+) -> tuple[SimulatedOutcome, list[HandledEvent]]:
     """Simulate a case up to the virtual time `until` (nanoseconds), and return its steps too.
 
     Raises:

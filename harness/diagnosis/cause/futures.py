@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ...backends.sim.cluster import SimulatedCluster
     from ...backends.sim.environment import Environment
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 
 Continuation: TypeAlias = Literal["same", "good", "silence"]
@@ -42,7 +42,9 @@ END_MARGIN_SECONDS = 0.001
 """A plan must last beyond its last fault's beginning, also after its nanoseconds are rounded to seconds."""
 
 
-def future(case: RunSpec, outcome: Outcome, moment: int, continuation: Continuation, number: int) -> RunSpec:
+def future(
+    case: RunSpec, outcome: SimulatedOutcome, moment: int, continuation: Continuation, number: int
+) -> RunSpec:
     """Return the `number`-th neighbour of a case that is identical up to `moment` (nanoseconds).
 
     `case` spells out its operations, and `outcome` is its run. A future is as long as the whole case, so

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from types import CodeType
 
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 
 MAX_NEIGHBOURS = 100
@@ -45,7 +45,7 @@ class Located:
     """A failing run with its steps, the places to look at (best first), and how many runs they rest on."""
 
     case: RunSpec
-    outcome: Outcome
+    outcome: SimulatedOutcome
     assessment: Assessment
     steps: Sequence[HandledEvent]
     places: Sequence[Place]
@@ -105,7 +105,7 @@ class _Search:
         return spectrum
 
     def _up_to_violation(
-        self, steps: Sequence[HandledEvent], outcome: Outcome, assessment: Assessment
+        self, steps: Sequence[HandledEvent], outcome: SimulatedOutcome, assessment: Assessment
     ) -> list[HandledEvent]:
         violation = next(each for each in assessment.violations if each.kind == self._kind)
         end = None if self._kind == "LIVE" else completed_at(violation, outcome)  # a stall has no end

@@ -16,7 +16,7 @@ from ...errors import HarnessError, UsageError
 from ...replay.replay import check_case
 from ...simulation.check_case import Assessment, assess
 from ...simulation.edits import cut_off, spelled_out
-from ...simulation.simulate import Outcome, simulate
+from ...simulation.simulate import SimulatedOutcome, simulate
 from ...spec.resolve import resolve
 from ...support.workers import cores, results
 from .curves import FUTURES_PER_BATCH, Curve
@@ -55,7 +55,7 @@ class Cause:
     """The result of a search: the run with its trace, the curves, and the turning points."""
 
     case: RunSpec
-    outcome: Outcome
+    outcome: SimulatedOutcome
     assessment: Assessment
     kind: str
     curves: Mapping[Continuation, Curve]
@@ -159,7 +159,7 @@ def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
             rises, idle = rises + 1, 0
 
 
-def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, Outcome, Assessment, str]:
+def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, SimulatedOutcome, Assessment, str]:
     """Return the case with its operations spelled out and without what came after its violation."""
     case, resolved = case.with_all_steps(), resolve(case)
     check_case(case, resolved)
@@ -182,7 +182,7 @@ def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, Outcome, Ass
     raise UsageError("its violation does not recur when the recorded operations are replayed as a script.")
 
 
-def completed_at(violation: Violation, outcome: Outcome) -> int | None:
+def completed_at(violation: Violation, outcome: SimulatedOutcome) -> int | None:
     """Return the time of a violation's last piece of evidence, or None if it cites none."""
     lines = [
         at
@@ -195,7 +195,7 @@ def completed_at(violation: Violation, outcome: Outcome) -> int | None:
     return max([*times, *(outcome.notes[node][line].time for node, line in notes)], default=None)
 
 
-def step_times(outcome: Outcome) -> list[int]:
+def step_times(outcome: SimulatedOutcome) -> list[int]:
     """Return when each step of a run with a trace was taken; 0 stands for its beginning."""
     assert outcome.trace is not None
     return [0, *(each.time for each in outcome.trace.entries if each.kind in STEPS)]

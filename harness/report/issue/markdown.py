@@ -15,13 +15,13 @@ from splitbrain.checkers.values import listed
 from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
-from ...faults.trials import Call
+from ...faults.trials import TrialCall
 from ...support.server_settings import COMPOSE, LOAD
 from ...sweep.report.race import call_in_words, race_of, render_race
 from ...verdict import KINDS
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
-from ..witness.view import Witness, witness_of
+from ..witness.view import WitnessView, witness_of
 from .steps import fault_steps, trial_steps
 
 if TYPE_CHECKING:
@@ -120,7 +120,7 @@ def render_issue(material: Material) -> str:
     return "\n\n".join(parts) + "\n"
 
 
-def title(material: Material, witness: Witness) -> str:
+def title(material: Material, witness: WitnessView) -> str:
     """Name the symptom and what brings it about."""
     evidence, context = material.violation.get("evidence", {}), material.verdict.get("context") or {}
     symptom = evidence.get("cause") or {
@@ -146,7 +146,7 @@ def title(material: Material, witness: Witness) -> str:
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
 
 
-def _wrong_answer(witness: Witness) -> str:
+def _wrong_answer(witness: WitnessView) -> str:
     if witness.blamed is None:
         return "not linearizable"
     function = witness.blamed.label.split()[0]
@@ -226,7 +226,7 @@ def _expected(material: Material) -> Iterator[str]:
         yield text(f"The test's description of the system does not claim that. {BEYOND_THE_MODEL}{beyond}")
 
 
-def _happened(material: Material, witness: Witness) -> Iterator[str]:
+def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
     if events := [*witness.operations, *witness.cited][-MAX_OPERATIONS:]:
         yield (
             "Times are seconds since the clients began. The sentences below name an operation by its "
@@ -264,7 +264,7 @@ def _happened(material: Material, witness: Witness) -> Iterator[str]:
             yield f"{text(caption)}:\n\n{block(content.splitlines())}"
 
 
-def _steps(material: Material, witness: Witness) -> Iterator[str]:
+def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     spec, outcome = material.record.spec, material.record.outcome
     rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
     context = material.verdict.get("context") or {}
@@ -339,7 +339,7 @@ def _folder_steps(material: Material, node: str) -> Iterator[str]:
         f"{start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
     )
     if request := material.shrunk["folders"][node].get("request"):
-        asked = code(call_in_words(Call(*request)))
+        asked = code(call_in_words(TrialCall(*request)))
         yield f"Started on such a copy, it kept answering {asked} with the error above."
     else:
         yield "Started on such a copy, it exited again with the error above."

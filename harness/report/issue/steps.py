@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
-from ...faults.trials import MESSAGE_FAULTS, Call, Trial
+from ...faults.trials import MESSAGE_FAULTS, Trial, TrialCall
 from ...judging.remarks.disk_faults import point_of
 from ...sweep.report.race import call_in_words
 
@@ -105,7 +105,7 @@ def fault_steps(
 def trial_steps(trial: Trial) -> Iterator[str]:
     """Yield a sentence for each step of a trial."""
 
-    def sent(calls: Sequence[Call]) -> str:
+    def sent(calls: Sequence[TrialCall]) -> str:
         return listed([f"`{call_in_words(call)}`" for call in calls])
 
     if trial.before:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ...backends.sim.trace import TraceEntry
     from ...simulation.check_case import Assessment
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 
 NODE_EVENTS = frozenset(
@@ -56,7 +56,7 @@ class Message:
         return str(self.body.get("type", "?"))
 
 
-class Attempt(NamedTuple):
+class ToldAttempt(NamedTuple):
     """One request of an operation and the first answer to it, if one came."""
 
     node: str
@@ -65,7 +65,7 @@ class Attempt(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Operation:
+class ToldOperation:
     """One operation; `position` is the line of its invocation, by which evidence names it.
 
     `end` is None if it was still open when the run ended; then `status` is "open".
@@ -82,7 +82,7 @@ class Operation:
     applied: bool
     begin: int
     end: int | None
-    attempts: Sequence[Attempt]
+    attempts: Sequence[ToldAttempt]
     cited: bool
 
 
@@ -108,7 +108,7 @@ class Noted(NamedTuple):
     order: int
 
 
-class Span(NamedTuple):
+class FaultSpan(NamedTuple):
     """A fault that was on from `begin` to `end` (None: it never ended); `actions` began it."""
 
     id: str
@@ -126,10 +126,10 @@ class RunEvents:
     nodes: tuple[str, ...]
     clients: tuple[str, ...]
     messages: Sequence[Message]
-    operations: Sequence[Operation]
+    operations: Sequence[ToldOperation]
     node_events: Sequence[NodeEvent]
     notes: Sequence[Noted]
-    spans: Sequence[Span]
+    spans: Sequence[FaultSpan]
     end: int
     words: Words
     """The system's phrases for its messages and notes."""
@@ -147,7 +147,7 @@ class RunEvents:
         return sorted(times)
 
 
-def read_events(case: RunSpec, outcome: Outcome, assessment: Assessment) -> RunEvents:
+def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment) -> RunEvents:
     """Group the trace of a run into events.
 
     Raises:
@@ -223,7 +223,7 @@ def _messages(entries: Iterable[TraceEntry]) -> list[Message]:
 
 def _operations(
     lines: Sequence[Mapping[str, Any]], messages: Sequence[Message], cited: frozenset[int]
-) -> list[Operation]:
+) -> list[ToldOperation]:
     requests: dict[str, list[Message]] = {}
     answers: dict[tuple[str, str], list[Message]] = {}
     for message in sorted(messages, key=_sent):
@@ -239,7 +239,7 @@ def _operations(
             continue
         end, client = ends.pop(line["process"], {}), f"c{line['process']}"
         operations.append(
-            Operation(
+            ToldOperation(
                 position=position,
                 client=client,
                 f=line["f"],
@@ -273,7 +273,7 @@ def _attempts(
     answers: Mapping[tuple[str, str], Sequence[Message]],
     begin: int,
     end: int | None,
-) -> list[Attempt]:
+) -> list[ToldAttempt]:
     """Return what a client sent between two times, each with the first answer that arrived by the second.
 
     A request that was sent at `end` belongs to the operation that the client began then, if there is one.
@@ -297,7 +297,7 @@ def _attempts(
         )
         if answer is not None:
             taken.add(answer.number)
-        attempts.append(Attempt(request.destination, request, answer))
+        attempts.append(ToldAttempt(request.destination, request, answer))
     return attempts
 
 
@@ -325,7 +325,7 @@ def _node_events_and_notes(
     return node_events, notes
 
 
-def _spans(journal: Iterable[Mapping[str, Any]]) -> list[Span]:
+def _spans(journal: Iterable[Mapping[str, Any]]) -> list[FaultSpan]:
     begun: dict[str, Mapping[str, Any]] = {}
     ended: dict[str, int] = {}
     for entry in journal:
@@ -334,6 +334,8 @@ def _spans(journal: Iterable[Mapping[str, Any]]) -> list[Span]:
         elif entry["phase"] == "off":
             ended.setdefault(entry["id"], entry["time"])
     return [
-        Span(name, on["fault"], (*on.get("nodes", ()),), on["time"], ended.get(name), on.get("actions", ()))
+        FaultSpan(
+            name, on["fault"], (*on.get("nodes", ()),), on["time"], ended.get(name), on.get("actions", ())
+        )
         for name, on in begun.items()
     ]

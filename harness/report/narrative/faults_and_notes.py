@@ -12,7 +12,7 @@ from .phrases import conjugate, say_note
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from .events import NodeEvent, Noted, RunEvents, Span
+    from .events import FaultSpan, NodeEvent, Noted, RunEvents
 
 MAX_NOTES_PER_KIND = 24
 """A kind of note that appears more often than this in a run is shown only where it is cited."""
@@ -93,7 +93,7 @@ def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
     return f"{words}{_after(node_event) if between else ''}"
 
 
-def _with_cause(node_event: NodeEvent, spans: Sequence[Span], *, held: bool) -> str:
+def _with_cause(node_event: NodeEvent, spans: Sequence[FaultSpan], *, held: bool) -> str:
     """Describe a node event, with the fault that caused it.
 
     A timed fault hits between two steps, so the node's effects at that instant are a coincidence.
@@ -128,7 +128,7 @@ def _disk(fields: Any) -> str:
     return ", ".join(told) or "works normally"
 
 
-def fault_in_words(span: Span, nodes: Sequence[str]) -> str:
+def fault_in_words(span: FaultSpan, nodes: Sequence[str]) -> str:
     """Describe the actions of a fault that are not shown as node events, or return ""."""
     actions = [each for each in span.actions if each.get("action") not in (*NODE_ACTIONS, "LinkCounters")]
     return "; ".join(_does(action, nodes) for action in actions)

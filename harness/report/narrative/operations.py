@@ -15,7 +15,7 @@ from .values import say_value
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .events import Attempt, Operation, RunEvents
+    from .events import RunEvents, ToldAttempt, ToldOperation
 
 MAX_VALUE_CHARS = 30
 MAX_TOLD_ATTEMPTS = 3
@@ -48,7 +48,7 @@ def operation_sentences(events: RunEvents) -> list[Sentence]:
     return sentences
 
 
-def whole(operation: Operation) -> str:
+def whole(operation: ToldOperation) -> str:
     """Return an operation in one line: nothing else happened meanwhile."""
     if operation.end is None:
         return f"{name(operation)} asks: {asked(operation)}"
@@ -57,12 +57,12 @@ def whole(operation: Operation) -> str:
     return f"{text} ({number(float(f'{took:.3g}'))} ms)" if took else text
 
 
-def name(operation: Operation) -> str:
+def name(operation: ToldOperation) -> str:
     """Return the name of an operation in a story."""
     return f"#{operation.position} {operation.client}"
 
 
-def asked(operation: Operation) -> str:
+def asked(operation: ToldOperation) -> str:
     """Return what a client asked, such as `write 7 (k1)`."""
     value = operation.value
     if operation.f == "cas" and isinstance(value, (list, tuple)) and len(value) == 2:
@@ -73,7 +73,7 @@ def asked(operation: Operation) -> str:
     return f"{operation.f}{what}{key}"
 
 
-def told(operation: Operation) -> str:
+def told(operation: ToldOperation) -> str:
     """Describe the result of an operation."""
     if operation.status == "ok":
         if operation.f in READS or operation.result not in (None, operation.value):
@@ -85,7 +85,7 @@ def told(operation: Operation) -> str:
     return f"that it failed{error}" if operation.status == "fail" else f"nothing definite{error}"
 
 
-def answering(operation: Operation) -> Attempt | None:
+def answering(operation: ToldOperation) -> ToldAttempt | None:
     """Return the attempt that ended an operation."""
     if operation.status not in ("ok", "fail"):
         return None
@@ -93,7 +93,7 @@ def answering(operation: Operation) -> Attempt | None:
     return done[-1] if done else None
 
 
-def by_whom(operation: Operation) -> str:
+def by_whom(operation: ToldOperation) -> str:
     """Say which node answered, and what became of the other attempts."""
     served = answering(operation)
     if served is None and len(operation.attempts) > MAX_TOLD_ATTEMPTS:
@@ -117,7 +117,7 @@ def by_whom(operation: Operation) -> str:
     return f" by {served.node}{after}" if served else after
 
 
-def _reason(refused: Sequence[Attempt]) -> str:
+def _reason(refused: Sequence[ToldAttempt]) -> str:
     """Return the text of a refusal, if all refused in the same words but for the node."""
     texts = {
         str(each.answer.body.get("text", "")).replace(each.node, "it") for each in refused if each.answer

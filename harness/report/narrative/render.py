@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import Violation
 
     from ...simulation.check_case import Assessment
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 
 MIN_TIMELINE_LINES, MAX_TIMELINE_LINES = 12, 140
@@ -63,7 +63,7 @@ GAP_MARK = f"{'⋮':>{TIME_COLUMNS - 3}}      "
 
 def render_narrative(
     case: RunSpec,
-    outcome: Outcome,
+    outcome: SimulatedOutcome,
     assessment: Assessment,
     *,
     width: int = DEFAULT_WIDTH,

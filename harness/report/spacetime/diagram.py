@@ -31,7 +31,7 @@ from .select import Choice, choose
 
 if TYPE_CHECKING:
     from ...simulation.check_case import Assessment
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 
 STYLE = """
@@ -68,7 +68,7 @@ ARROW_LEGEND = (
 """The label, colour and dashes of the arrows that the types of messages don't explain."""
 
 
-def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> str:
+def render_lamport(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment) -> str:
     """Return the diagram of a run that was made with `trace=True`, as an SVG document.
 
     Raises:
@@ -77,7 +77,7 @@ def render_lamport(case: RunSpec, outcome: Outcome, assessment: Assessment) -> s
     return _draw(case, assessment, read_events(case, outcome, assessment), close=False)
 
 
-def render_close_up(case: RunSpec, outcome: Outcome, assessment: Assessment, summary: str) -> str:
+def render_close_up(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment, summary: str) -> str:
     """Return the messages nearest to the violation with this summary, or "" if the whole diagram is small."""
     events = read_events(case, outcome, assessment)
     whole = choose(events)

@@ -20,7 +20,7 @@ from .scale import Places, Scale
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ..narrative.events import Message, NodeEvent, Noted, Operation, Span
+    from ..narrative.events import FaultSpan, Message, NodeEvent, Noted, ToldOperation
     from .select import Arrow, Choice
 
 CLIENT_COLOUR = "#8793a1"
@@ -96,7 +96,7 @@ def room_for_labels(choice: Choice, spacing: float) -> dict[int, float]:
     return room
 
 
-def draw_bands(sheet: Sheet, spans: Iterable[Span], end: int) -> list[str]:
+def draw_bands(sheet: Sheet, spans: Iterable[FaultSpan], end: int) -> list[str]:
     """Shade the time of each network fault, and more strongly the nodes that it isolates."""
     left = sheet.columns[sheet.nodes[0]] - BAND_WIDTH / 2
     right = sheet.columns[sheet.nodes[-1]] + sheet.spacing / 2
@@ -258,7 +258,7 @@ def _contents(arrow: Arrow) -> str:
     )
 
 
-def draw_operations(sheet: Sheet, operations: Iterable[Operation], end: int) -> list[str]:
+def draw_operations(sheet: Sheet, operations: Iterable[ToldOperation], end: int) -> list[str]:
     """Draw each operation as a bar on its client's line, with its request and result beside it."""
     parts = []
     for each in operations:

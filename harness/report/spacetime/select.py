@@ -17,7 +17,7 @@ from ..narrative.messages import between_nodes, runs_of, seconds_to_nearest
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..narrative.events import Message, NodeEvent, Noted, Operation, RunEvents, Span
+    from ..narrative.events import FaultSpan, Message, NodeEvent, Noted, RunEvents, ToldOperation
     from ..narrative.phrases import Words
 
 Item = TypeVar("Item")
@@ -43,10 +43,10 @@ class Choice(NamedTuple):
     """The items to draw, each in time order, and counts of those left out."""
 
     arrows: Sequence[Arrow]
-    operations: Sequence[Operation]
+    operations: Sequence[ToldOperation]
     notes: Sequence[tuple[Noted, str]]
     node_events: Sequence[NodeEvent]
-    spans: Sequence[Span]
+    spans: Sequence[FaultSpan]
     end: int
     left_out: dict[str, int]
 
@@ -91,7 +91,11 @@ def choose(events: RunEvents, *, close: bool = False) -> Choice:
 
 
 def _arrows(
-    events: RunEvents, operations: Iterable[Operation], end: int, distance: Callable[[int], float], most: int
+    events: RunEvents,
+    operations: Iterable[ToldOperation],
+    end: int,
+    distance: Callable[[int], float],
+    most: int,
 ) -> tuple[list[Arrow], int]:
     """Return the arrows to draw, and how many messages they represent."""
     incidents = sorted(

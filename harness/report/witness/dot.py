@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..text import printable, wrap
-from .view import Witness, witness_of
+from .view import WitnessView, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -50,7 +50,7 @@ def render_dot(verdict: Mapping[str, Any]) -> str | None:
     return "\n".join([*lines, "}", ""])
 
 
-def _violation(prefix: str, witness: Witness) -> Iterator[str]:
+def _violation(prefix: str, witness: WitnessView) -> Iterator[str]:
     graph = witness.graph()
     for position in graph:
         operation = graph.nodes[position]["event"]

@@ -14,7 +14,7 @@ from splitbrain.checkers.values import name_of_key
 from ..svg import MONOSPACE_PIXELS, arrow, badge, figure, group, rect, text
 from ..text import plural
 from .labels import tokens_of, value_text
-from .view import DEPENDENCIES, Edge, Event, Step, Witness
+from .view import DEPENDENCIES, Edge, TransactionStep, WitnessEvent, WitnessView
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -28,7 +28,7 @@ MAX_WHOLE_STEPS = 6
 
 
 class _Box(NamedTuple):
-    operation: Event
+    operation: WitnessEvent
     lines: list[tuple[int | None, str]]
     """The number of each step that is shown, with its text; None stands for steps that are folded."""
     left: float
@@ -46,10 +46,10 @@ class _Box(NamedTuple):
         return self.top + HEAD_HEIGHT + LINE_HEIGHT * ([number for number, _ in self.lines].index(step) + 0.5)
 
 
-def draw_graph(witness: Witness, name: str) -> str:
+def draw_graph(witness: WitnessView, name: str) -> str:
     """Return the picture of a witness's transactions; `name` makes its ids unique in a page."""
     graph = witness.graph()
-    operations: dict[int, Event] = {position: node["event"] for position, node in graph.nodes.items()}
+    operations: dict[int, WitnessEvent] = {position: node["event"] for position, node in graph.nodes.items()}
     cycle: list[Edge] = [*graph.graph["cycle"].values()]
     ends = [joined_steps(edge, operations[edge.source], operations[edge.target]) for edge in cycle]
     used = {
@@ -69,7 +69,9 @@ def draw_graph(witness: Witness, name: str) -> str:
     return figure(parts, width, bottom + below + MARGIN, name, witness.summary)
 
 
-def _place(contents: Sequence[tuple[Event, list[tuple[int | None, str]]]], *, ring: bool) -> Iterator[_Box]:
+def _place(
+    contents: Sequence[tuple[WitnessEvent, list[tuple[int | None, str]]]], *, ring: bool
+) -> Iterator[_Box]:
     widths = [
         max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
         * MONOSPACE_PIXELS
@@ -86,7 +88,7 @@ def _place(contents: Sequence[tuple[Event, list[tuple[int | None, str]]]], *, ri
         yield _Box(operation, lines, left, left + sizes[column], MARGIN if number < upper else lower)
 
 
-def joined_steps(edge: Edge, source: Event, target: Event) -> tuple[int | None, int | None]:
+def joined_steps(edge: Edge, source: WitnessEvent, target: WitnessEvent) -> tuple[int | None, int | None]:
     """Return the two steps that make a dependency; None where an edge joins whole transactions.
 
     Of the pairs of the right kinds on one key, it is the one whose key and values the edge's sentence names.
@@ -112,16 +114,16 @@ def joined_steps(edge: Edge, source: Event, target: Event) -> tuple[int | None, 
     return max(pairs, key=fit) if pairs else (None, None)
 
 
-def _is_named(step: Step, tokens: Collection[str]) -> bool:
+def _is_named(step: TransactionStep, tokens: Collection[str]) -> bool:
     return all(each in tokens for each in tokens_of([name_of_key(step.key)]))
 
 
-def _title(operation: Event) -> str:
+def _title(operation: WitnessEvent) -> str:
     return f"transaction {operation.position}{' (outcome unknown)' if operation.complete is None else ''}"
 
 
 def _lines(
-    operation: Event, used: Collection[tuple[object, int | None]], mentioned: Collection[str]
+    operation: WitnessEvent, used: Collection[tuple[object, int | None]], mentioned: Collection[str]
 ) -> Iterator[tuple[int | None, str]]:
     def is_shown(number: int) -> bool:
         is_short = len(steps) <= MAX_WHOLE_STEPS

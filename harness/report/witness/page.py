@@ -21,7 +21,7 @@ from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
 from .svg import draw_bars
-from .view import POSITIONS, Event, Witness, clearest_first, witness_of
+from .view import POSITIONS, WitnessEvent, WitnessView, clearest_first, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -154,7 +154,7 @@ def section_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None, 
     }
 
 
-def _row(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -> dict[str, Any]:
+def _row(operation: WitnessEvent, witness: WitnessView, labels: Mapping[int | None, str]) -> dict[str, Any]:
     on_cycle = any(operation.position in edge[:2] for edge in witness.cycle)
     return {
         "event": operation,
@@ -164,7 +164,9 @@ def _row(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -
     }
 
 
-def _reasons(operation: Event, witness: Witness, labels: Mapping[int | None, str]) -> Iterator[str]:
+def _reasons(
+    operation: WitnessEvent, witness: WitnessView, labels: Mapping[int | None, str]
+) -> Iterator[str]:
     """Say why an operation is part of the witness."""
     if operation.says:
         yield operation.says

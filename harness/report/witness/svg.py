@@ -15,7 +15,7 @@ from .text import columns_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from .view import Edge, Event, Witness
+    from .view import Edge, WitnessEvent, WitnessView
 
 # Sizes in pixels.
 MARGIN, ROW_HEIGHT, BAR_HEIGHT, FAULT_ROW_HEIGHT = 14.0, 36.0, 24.0, 22.0
@@ -24,7 +24,7 @@ MAX_FAULTS = 4
 
 
 class _Bar(NamedTuple):
-    operation: Event
+    operation: WitnessEvent
     left: float
     right: float
     top: float
@@ -39,7 +39,7 @@ class _Bar(NamedTuple):
         return self.right + (TAIL_WIDTH + 14 if self.operation.complete is None else 0)
 
 
-def draw_bars(witness: Witness, name: str) -> str:
+def draw_bars(witness: WitnessView, name: str) -> str:
     """Return the picture of a witness's operations; `name` makes its ids unique in a page."""
     operations, faults = witness.operations, witness.closest_faults[:MAX_FAULTS]
     captions = [each.caption for each in operations]
@@ -77,7 +77,7 @@ def draw_bars(witness: Witness, name: str) -> str:
     return figure(parts, width + MARGIN, height, name, "The operations that contradict each other")
 
 
-def _x_of(time: float, operations: Sequence[Event], x: Mapping[int, float], right: float) -> float:
+def _x_of(time: float, operations: Sequence[WitnessEvent], x: Mapping[int, float], right: float) -> float:
     """Place a time just before the first invocation or return that is later."""
     later = [
         x[position]

@@ -19,7 +19,7 @@ from ..text import DEFAULT_WIDTH, GAP, clock, plural, shorten, wrap
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .view import Event, Witness
+    from .view import WitnessEvent, WitnessView
 
 HEADS = ("time", "node", "process", "client", "position", "line")
 MIN_LABEL_COLUMNS = 24
@@ -37,7 +37,9 @@ class Limits(NamedTuple):
     log: int | None = None
 
 
-def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int | None = None) -> list[str]:
+def render_witness(
+    witness: WitnessView, width: int = DEFAULT_WIDTH, max_lines: int | None = None
+) -> list[str]:
     """Return the lines of a witness. To fit `max_lines`, what is furthest from the violation is left out."""
     shown = witness.quoted if max_lines is None else witness.quoted[:MAX_QUOTED_LINES]
     more = [f"{GAP}(--verbose shows {len(witness.quoted) - len(shown):,} more)"] * (shown != witness.quoted)
@@ -45,7 +47,7 @@ def render_witness(witness: Witness, width: int = DEFAULT_WIDTH, max_lines: int 
     return [*_fitted(witness, width, max_lines), *quoted]
 
 
-def _fitted(witness: Witness, width: int, max_lines: int | None) -> list[str]:
+def _fitted(witness: WitnessView, width: int, max_lines: int | None) -> list[str]:
     limits = Limits()
     lines = _render(witness, width, limits, verbose=max_lines is None)
     if max_lines is not None and len(lines) > max_lines and any(each.steps for each in witness.operations):
@@ -67,7 +69,7 @@ def _fitted(witness: Witness, width: int, max_lines: int | None) -> list[str]:
     return lines
 
 
-def _edges_as_rows(witness: Witness) -> Witness:
+def _edges_as_rows(witness: WitnessView) -> WitnessView:
     """Shorten a cycle of transactions to a row for each edge: its sentence has the steps that matter."""
     operations = {each.position: each for each in witness.operations}
     if not witness.cycle or any(edge.source not in operations for edge in witness.cycle):
@@ -78,7 +80,7 @@ def _edges_as_rows(witness: Witness) -> Witness:
     return witness._replace(operations=[], cited=rows, faults=[], story=story)
 
 
-def _render(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> list[str]:
+def _render(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -> list[str]:
     parts = [
         list(_table(witness, width, limits, verbose=verbose)),
         list(_story(witness.story, width, limits.story)),
@@ -87,7 +89,7 @@ def _render(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> l
     return [line for part in parts if part for line in ("", *part)][1:]
 
 
-def _table(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> Iterator[str]:
+def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -> Iterator[str]:
     every = [*witness.operations, *witness.cited]
     kept = sorted(every, key=lambda each: each.blamed)[-(limits.events or len(every)) :]
     events = [each for each in every if each in kept]
@@ -134,7 +136,7 @@ def _table(witness: Witness, width: int, limits: Limits, *, verbose: bool) -> It
         yield from wrap(f"({'; '.join(legend)})", width)
 
 
-def _cells(event: Event, *, by_position: bool) -> list[str]:
+def _cells(event: WitnessEvent, *, by_position: bool) -> list[str]:
     cells = (
         event.clock,
         event.node,
@@ -146,13 +148,13 @@ def _cells(event: Event, *, by_position: bool) -> list[str]:
     return ["" if each is None else str(each) for each in cells]
 
 
-def _text(event: Event) -> str:
+def _text(event: WitnessEvent) -> str:
     if event.position is None:
         return f"{event.label}: {event.says}" if event.says else event.label
     return f"{event.label} ({event.says})" if event.says else event.label
 
 
-def _legend(operations: Sequence[Event], *, drawn: bool) -> list[str]:
+def _legend(operations: Sequence[WitnessEvent], *, drawn: bool) -> list[str]:
     meanings = ["not to scale"] if drawn else []
     if any(each.blamed for each in operations):
         meanings.append(f"{'==' if drawn else '>>'} no order explains this")
@@ -161,7 +163,7 @@ def _legend(operations: Sequence[Event], *, drawn: bool) -> list[str]:
     return meanings
 
 
-def columns_of(operations: Sequence[Event], *, labelled: bool = True) -> dict[int, int]:
+def columns_of(operations: Sequence[WitnessEvent], *, labelled: bool = True) -> dict[int, int]:
     """Give each invocation and return (by position) a column: in order, and with room for the labels."""
     returning = {each.complete: each for each in operations if each.complete is not None}
     columns: dict[int, int] = {}
@@ -175,7 +177,7 @@ def columns_of(operations: Sequence[Event], *, labelled: bool = True) -> dict[in
     return columns
 
 
-def _bars(operations: Sequence[Event], width: int) -> tuple[dict[int | None, str], bool]:
+def _bars(operations: Sequence[WitnessEvent], width: int) -> tuple[dict[int | None, str], bool]:
     """Return the bar of each operation by position, and whether the labels are inside the bars."""
     for labelled in (True, False) if operations else ():
         columns = columns_of(operations, labelled=labelled)
@@ -193,7 +195,7 @@ def _bars(operations: Sequence[Event], width: int) -> tuple[dict[int | None, str
     return signs, False
 
 
-def _bar(operation: Event, text: str, columns: dict[int, int], end: int) -> str:
+def _bar(operation: WitnessEvent, text: str, columns: dict[int, int], end: int) -> str:
     line, begin = "=" if operation.blamed else "-", columns[operation.position or 0]
     if operation.complete is None:
         return f"{' ' * begin}|{line * 2}{text}".ljust(end - 1, ".") + "?"
@@ -209,7 +211,7 @@ def _story(story: Sequence[str], width: int, limit: int | None) -> Iterator[str]
         yield from wrap(sentence, width, f"{number}. ")
 
 
-def _details(witness: Witness, width: int, log_lines: int | None) -> Iterator[str]:
+def _details(witness: WitnessView, width: int, log_lines: int | None) -> Iterator[str]:
     for name, text in witness.details:
         lines = text.split("\n")
         if len(lines) == 1:

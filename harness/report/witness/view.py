@@ -12,7 +12,7 @@ from splitbrain.checkers.isolation import levels
 
 from ..text import as_json, clock, printable
 from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
-from .where import Fault, faults_around, stall_in_words, where_and_when, with_mishaps
+from .where import FaultWindow, faults_around, stall_in_words, where_and_when, with_mishaps
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -27,7 +27,7 @@ NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations",
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 
-class Step(NamedTuple):
+class TransactionStep(NamedTuple):
     """A read or write of a transaction."""
 
     reads: bool
@@ -36,7 +36,7 @@ class Step(NamedTuple):
     text: str
 
 
-class Event(NamedTuple):
+class WitnessEvent(NamedTuple):
     """An operation, or a node's note (which has no `position`). Times are seconds, None if unknown."""
 
     label: str
@@ -54,7 +54,7 @@ class Event(NamedTuple):
     fields: str = ""
     line: int | None = None
     """The number of a note; of an operation, its line if messages name it by that."""
-    steps: Sequence[Step] = ()
+    steps: Sequence[TransactionStep] = ()
     client: str | None = None
     decimals: int = 3
 
@@ -88,7 +88,7 @@ class Edge(NamedTuple):
     text: str
 
 
-class Witness(NamedTuple):
+class WitnessView(NamedTuple):
     """A violation, ready to be drawn."""
 
     kind: str
@@ -97,11 +97,11 @@ class Witness(NamedTuple):
     """One sentence: the node, the time and the faults. Empty if none of them is known."""
     moment: float | None
     """When the violation showed."""
-    operations: Sequence[Event]
+    operations: Sequence[WitnessEvent]
     """Those that contradict each other, in the order of their invocations."""
-    cited: Sequence[Event]
+    cited: Sequence[WitnessEvent]
     """The notes and operations that a property's checker cites."""
-    faults: Sequence[Fault]
+    faults: Sequence[FaultWindow]
     edges: Sequence[Edge]
     cycle: Sequence[Edge]
     story: Sequence[str]
@@ -141,18 +141,18 @@ class Witness(NamedTuple):
         return graph
 
     @property
-    def blamed(self) -> Event | None:
+    def blamed(self) -> WitnessEvent | None:
         """The operation that no order explains."""
         return next((each for each in self.operations if each.blamed), None)
 
     @property
-    def closest_faults(self) -> list[Fault]:
+    def closest_faults(self) -> list[FaultWindow]:
         """The faults by relevance: those on the witness's nodes first, and of these the latest."""
         nodes = {each.node for each in (*self.operations, *self.cited)}
         return sorted(self.faults, key=lambda each: (nodes.isdisjoint(each.nodes), -each.began))
 
 
-def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> Witness:
+def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> WitnessView:
     """Return the view of a violation; `context` is that of its verdict (`judging/context.py`)."""
     evidence, context = violation.get("evidence") or {}, context or {}
     summary = printable(str(violation.get("summary")))
@@ -184,7 +184,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     if all(each.time is not None for each in cited):
         cited.sort(key=lambda each: each.time or 0.0)
     events = [*operations, *cited] or _crash(evidence)
-    faults = [Fault.of(each) for each in context.get("faults", ())]
+    faults = [FaultWindow.of(each) for each in context.get("faults", ())]
     known = faults if "faults" in context else None
     where, moment = (
         stall_in_words(evidence["from"] / 1e9, evidence["to"] / 1e9, events, known)
@@ -193,7 +193,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     )
     if "refused" in evidence:
         moment = evidence["time"] / 1e9
-        where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [Event("", time=moment)], known)
+        where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [WitnessEvent("", time=moment)], known)
     if where and moment is not None and "mishaps" in context:
         where = with_mishaps(where, context["mishaps"], moment, {each.node for each in events})
     is_open = violation.get("kind") == "LOST" and "notes" in evidence and moment is not None
@@ -205,7 +205,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     quoted = [
         line for each in operations or cited for line in placed.get(each.position, {}).get("quoted", ())
     ]
-    return Witness(
+    return WitnessView(
         kind=printable(str(violation.get("kind"))),
         summary=summary,
         where=where,
@@ -250,7 +250,9 @@ def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str,
     return ordered
 
 
-def _with_telling_times(operations: list[Event], cited: list[Event], *, is_exact: bool) -> list[list[Event]]:
+def _with_telling_times(
+    operations: list[WitnessEvent], cited: list[WitnessEvent], *, is_exact: bool
+) -> list[list[WitnessEvent]]:
     """Give the events of a file enough decimals to tell their times apart."""
     if not is_exact and all((each.end_time or each.time or 0.0) < 0.0005 for each in operations):
         # The file's time stamps are probably not nanoseconds.
@@ -280,12 +282,12 @@ def _operation(
     placed: Mapping[int, Mapping[str, Any]],
     mentioned: Collection[str],
     elements: Sequence[Any] = (),
-) -> Event:
+) -> WitnessEvent:
     context = placed.get(evidence["position"], {})
     operation = {**context, **evidence}
     if "returned" in operation:  # the proof treats it as optional, but it did complete
         operation |= {"status": "ok", "result": operation["returned"]}
-    return Event(
+    return WitnessEvent(
         label=label_of(operation, mentioned, elements),
         node=printable(operation.get("node") or ""),
         time=operation.get("time"),
@@ -297,19 +299,19 @@ def _operation(
         line=context.get("line"),
         client=printable(context["client"]) if "client" in context else None,
         steps=[
-            Step(f == "r", key, value, step_text((f, key, value), mentioned))
+            TransactionStep(f == "r", key, value, step_text((f, key, value), mentioned))
             for f, key, value in steps_of(operation)
         ],
     )
 
 
-def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[Event]:
+def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[WitnessEvent]:
     times = {(each["node"], each["line"]): each["time"] for each in context.get("notes", ())}
     for note in evidence.get("notes", ()):
         fields = (
             f"{name} {as_json(value, MAX_DETAIL_CHARS)}" for name, value in note.get("fields", {}).items()
         )
-        yield Event(
+        yield WitnessEvent(
             label=printable(str(note.get("kind"))),
             node=printable(str(note.get("node"))),
             time=times.get((note.get("node"), note.get("line"))),
@@ -319,10 +321,10 @@ def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[
         )
 
 
-def _crash(evidence: Mapping[str, Any]) -> list[Event]:
+def _crash(evidence: Mapping[str, Any]) -> list[WitnessEvent]:
     """Return the end of a node's process as an event, if its time is known."""
     known = isinstance(evidence.get("node"), str) and isinstance(evidence.get("time"), int)
-    return [Event("", printable(evidence["node"]), evidence["time"] / 1e9)] if known else []
+    return [WitnessEvent("", printable(evidence["node"]), evidence["time"] / 1e9)] if known else []
 
 
 def _details(evidence: Mapping[str, Any], mentioned: Collection[str]) -> Iterator[tuple[str, str]]:

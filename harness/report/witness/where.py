@@ -14,7 +14,7 @@ from ..text import clock, plural, printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from .view import Edge, Event
+    from .view import Edge, WitnessEvent
 
 NO_FAULT, NO_FAULT_YET = "with no fault injected", "before any fault"
 RECENT_SECONDS = 0.5
@@ -24,7 +24,7 @@ MAX_LABEL_CHARS = 48
 """An operation with a longer label is named by its position."""
 
 
-class Fault(NamedTuple):
+class FaultWindow(NamedTuple):
     """A fault that was on from `began` to `ended` (seconds; None: to the end of the run)."""
 
     name: str
@@ -36,7 +36,7 @@ class Fault(NamedTuple):
     """The nodes that it stopped."""
 
     @classmethod
-    def of(cls, fault: Mapping[str, Any]) -> Fault:
+    def of(cls, fault: Mapping[str, Any]) -> FaultWindow:
         """Read an entry of a verdict's `context`."""
         text = f"{fault['fault']} ({fault['effect']})" if fault["effect"] else fault["fault"]
         name, down = printable(fault["fault"]), fault.get("down", ())
@@ -52,7 +52,7 @@ class Fault(NamedTuple):
         return "until the end" if self.ended is None else f"until {clock(self.ended)}"
 
 
-def faults_around(events: Sequence[Event], faults: Sequence[Fault]) -> list[Fault]:
+def faults_around(events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> list[FaultWindow]:
     """Return the faults that were on between the first event and the last, or else the last one before."""
     times = [time for each in events for time in (each.time, each.end_time) if time is not None]
     if not times:
@@ -63,7 +63,7 @@ def faults_around(events: Sequence[Event], faults: Sequence[Fault]) -> list[Faul
 
 
 def where_and_when(
-    events: Sequence[Event], edges: Sequence[Edge], faults: Sequence[Fault] | None
+    events: Sequence[WitnessEvent], edges: Sequence[Edge], faults: Sequence[FaultWindow] | None
 ) -> tuple[str, float | None]:
     """Return the sentence, and the time at which the violation showed. `faults` is None if unknown."""
     timed = [each for each in events if each.time is not None]
@@ -91,7 +91,7 @@ def where_and_when(
     return sentence, moment
 
 
-def _faults_at(event: Event, events: Sequence[Event], faults: Sequence[Fault]) -> str:
+def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> str:
     """Name the faults around one event. A node acts before or after a fault that stops it, never during."""
     moment = _end(event)
     acted = event.complete is not None or (event.position is None and bool(event.label))
@@ -108,7 +108,7 @@ def _faults_at(event: Event, events: Sequence[Event], faults: Sequence[Fault]) -
 
 
 def stall_in_words(
-    begin: float, end: float, events: Sequence[Event], faults: Sequence[Fault] | None
+    begin: float, end: float, events: Sequence[WitnessEvent], faults: Sequence[FaultWindow] | None
 ) -> tuple[str, float]:
     """Return the same for a stall: no node is to blame, and it shows at its end."""
     if faults is None:
@@ -146,12 +146,12 @@ def with_mishaps(where: str, mishaps: Mapping[str, Any], moment: float, nodes: C
     )
 
 
-def _end(event: Event) -> float:
+def _end(event: WitnessEvent) -> float:
     """Return when an operation returned; for a note, or an operation that never did, when it began."""
     return (event.end_time if event.complete is not None else None) or event.time or 0.0
 
 
-def _happened(event: Event) -> str:
+def _happened(event: WitnessEvent) -> str:
     at = f"at {clock(_end(event))}"
     if event.position is None:
         return f"It happened on {event.node} {at}" if event.label else f"{event.node} crashed {at}"
@@ -164,13 +164,17 @@ def _happened(event: Event) -> str:
 
 
 def _faults_then(
-    begin: float, end: float, nodes: Sequence[str], events: Sequence[Event], faults: Sequence[Fault]
+    begin: float,
+    end: float,
+    nodes: Sequence[str],
+    events: Sequence[WitnessEvent],
+    faults: Sequence[FaultWindow],
 ) -> str:
     """Name the faults that were on, and the last one before if it is more relevant to the witness."""
     if not faults:
         return NO_FAULT
 
-    def relevance(fault: Fault) -> int:
+    def relevance(fault: FaultWindow) -> int:
         """Rank a fault: it stopped a node on which the violation showed, hit one, or hit another's node."""
         if any(each in fault.nodes for each in nodes):
             return 3 if any(each in fault.down for each in nodes) else 2

@@ -40,7 +40,7 @@ from .space import LARGE, Limits, Space, Vocabulary, learn, open_space
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from .kinds import CaseKind
 
 MILLISECOND = 1_000_000
@@ -100,7 +100,7 @@ def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     return space.with_vocabulary(learn(outcomes)._replace(time_scales=scales))
 
 
-def _pilot_runs(space: Space) -> Iterator[Outcome]:
+def _pilot_runs(space: Space) -> Iterator[SimulatedOutcome]:
     steps = 0
     for seed in range(PILOTS):
         case = draw(space, seed)

@@ -28,7 +28,7 @@ from .distributions import draws
 
 if TYPE_CHECKING:
     from ...backends.sim.environment import Environment
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
     from .space import Space
 
@@ -90,7 +90,7 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
     return least, least, of_timers, max(of_timers, UNSEEN_TIMER_SCALE)
 
 
-def _check_served(outcome: Outcome, workload: str) -> None:
+def _check_served(outcome: SimulatedOutcome, workload: str) -> None:
     """Stop before a wrong workload, or a mistake in `request`, is blamed on the program's liveness."""
     if outcome.aborted or any(each["type"] == "ok" for each in outcome.lines):
         return

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ...backends.sim.trace import TraceEntry
     from ...faults.base import Fault
-    from ...simulation.simulate import Outcome
+    from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
     from ...workloads.base import Workload
 
@@ -94,7 +94,7 @@ class Vocabulary(NamedTuple):
         return [tuple(chain) for chain in chains]
 
 
-def learn(outcomes: Iterable[Outcome]) -> Vocabulary:
+def learn(outcomes: Iterable[SimulatedOutcome]) -> Vocabulary:
     """Return the vocabulary of some runs, which kept their traces and counted their effects (`census`)."""
     runs: Counter[str] = Counter()
     values: dict[str, dict[str, Counter[Any]]] = {}

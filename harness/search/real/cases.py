@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...runner.prepare import RunOptions
-    from .space import Space
+    from .space import RealSpace
 
 TAIL_SECONDS = 0.3
 HARSH_TAIL_SECONDS = 1.2
@@ -77,7 +77,7 @@ class Episode:
 
 
 @dataclass(frozen=True)
-class Case:
+class RealCase:
     """The choices of a search for one run. `settings` are the variations that it uses."""
 
     seed: int
@@ -93,7 +93,7 @@ class Case:
         """Whether its faults may hide each other, so that only its run can tell which of them were tested."""
         return self.load is not None or any(episode.length == DENSE for episode in self.episodes)
 
-    def options(self, space: Space) -> RunOptions:
+    def options(self, space: RealSpace) -> RunOptions:
         """Return the options of its run, except for the plan."""
         settings = (*space.fixed.settings, *(as_typed({name: each}) for name, each in self.settings.items()))
         options = replace(
@@ -115,7 +115,7 @@ class Case:
             options, rate=HEAVY_RATE_FACTOR * usual.rate, concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency
         )
 
-    def plan(self, space: Space) -> Plan:
+    def plan(self, space: RealSpace) -> Plan:
         """Return the fault plan, with the episodes one after another."""
         system = space.usual[self.workload].resolved.system
         if self.load is not None:

@@ -17,7 +17,7 @@ from .cases import Episode
 if TYPE_CHECKING:
     from random import Random
 
-    from .space import Space
+    from .space import RealSpace
 
 CHASE = "chase"
 WAITS = 3
@@ -25,7 +25,7 @@ WAITS = 3
 MAX_WAIT_SECONDS = 10.0
 
 
-def chase(space: Space, random: Random) -> Episode | None:
+def chase(space: RealSpace, random: Random) -> Episode | None:
     """Return the episode, or None if the search has no partitions."""
     if Partition.name not in space.faults:
         return None
@@ -38,7 +38,7 @@ def chase(space: Space, random: Random) -> Episode | None:
     return Episode(tuple(faults), CHASE)
 
 
-def _can_hold(space: Space) -> bool:
+def _can_hold(space: RealSpace) -> bool:
     try:
         check_usable(Partition.name, Partition(hold=True), str(space.fixed.on), space.system)
     except UsageError:

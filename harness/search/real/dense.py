@@ -32,7 +32,7 @@ from ..generate.cases import draw, surveyed
 from ..generate.chases import draw_chase, has_chase
 from ..generate.distributions import draws
 from ..generate.space import Limits
-from .cases import DENSE, Case, Episode, Load
+from .cases import DENSE, Episode, Load, RealCase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ...backends.sim.environment import Interference
     from ...spec.run_spec import RunSpec
     from ..generate.distributions import Draws
-    from .space import Space
+    from .space import RealSpace
 
 DEAR = frozenset({"clocks", "disks"})
 """These capabilities cost a run a compiler, or a process for each disk: as much as all else together."""
@@ -56,7 +56,7 @@ LATENESS = (0.1, 3.0)
 """The range of seconds by which old messages may be late."""
 
 
-def has_dense_cases(space: Space) -> bool:
+def has_dense_cases(space: RealSpace) -> bool:
     """Return whether a system's nodes are plain ones of our runtime, whose effects a trigger can wait for."""
     system = space.system
     is_plain = not any(issubclass(role.node, External | Program) for role in system.roles.values())
@@ -69,7 +69,7 @@ def has_dense_cases(space: Space) -> bool:
 class DenseCases:
     """Makes the case of any seed. It first simulates a few runs, to learn which effects the nodes have."""
 
-    def __init__(self, space: Space) -> None:
+    def __init__(self, space: RealSpace) -> None:
         fixed, self._faults = space.fixed, {**space.weather, **space.faults}
         limits = Limits(
             fixed.nodes,
@@ -87,7 +87,7 @@ class DenseCases:
             name: value for name, value in space.system.settings.items() if name in usual.settings
         }
 
-    def case(self, seed: int, seconds: float, wanted: Sequence[str] = ()) -> Case:
+    def case(self, seed: int, seconds: float, wanted: Sequence[str] = ()) -> RealCase:
         """Return the case of a seed, cut short after some seconds, with some of the faults `wanted`."""
         simulated, random = self._simulated, draws(seed, "processes")
         is_chase = has_chase(simulated, seed)
@@ -123,7 +123,7 @@ class DenseCases:
             )
             settings = {**self._defaults, **simulated.settings}
         sizes = Counter(member.role for member in spec.members)
-        return Case(
+        return RealCase(
             seed,
             spec.workload,
             ",".join(

@@ -30,14 +30,14 @@ from ...faults.kinds.process import Kill, Pause, PowerCut
 from ...faults.plan import PlannedFault
 from ...servers.faults.administration import Maintenance, throughout
 from ...servers.faults.upgrade import Upgrade
-from .cases import Case, Episode
+from .cases import Episode, RealCase
 from .chases import CHASE, chase
 from .points import Points
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .space import Space
+    from .space import RealSpace
 
 LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
 """How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts timeouts."""
@@ -75,7 +75,7 @@ STALLS = {"slow-disk": "delay"}
 class CaseGenerator:
     """Makes the cases of one search. It remembers which combinations it has handed out."""
 
-    def __init__(self, space: Space, seed: int, points: Points | None = None) -> None:
+    def __init__(self, space: RealSpace, seed: int, points: Points | None = None) -> None:
         self._points = Points() if points is None else points
         self.throughput: float | None = None
         """Operations a second that the last run under heavy load reached."""
@@ -86,7 +86,7 @@ class CaseGenerator:
         self._tasks = space.tasks
         self._others = [name for name in space.faults if name not in self._tasks]
 
-    def opening(self, seconds: float) -> Case | None:
+    def opening(self, seconds: float) -> RealCase | None:
         """Return the case with which a search of an application begins: dense load, and many lost messages.
 
         Races and careless retries need no more than that, and show within seconds.
@@ -95,7 +95,7 @@ class CaseGenerator:
         strikes = [name for name, fault in space.faults.items() if fault.name in CONNECTION_FAULTS]
         if len(space.system.roles) == 1 or not strikes:
             return None
-        case = Case(next(self.seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
+        case = RealCase(next(self.seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
         lasts = max(SHORTEST_SECONDS, min(OPENING_SECONDS, seconds) / len(strikes))
         episodes = [Episode((self.fault(case, name, 0.0, lasts, turn=0),), "short") for name in strikes]
         for episode in episodes:
@@ -104,11 +104,11 @@ class CaseGenerator:
 
     def fresh(
         self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
-    ) -> Case:
+    ) -> RealCase:
         """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
         space, random = self._space, self._random
         usual_size, *other_sizes = space.rooms
-        case = Case(
+        case = RealCase(
             seed=next(self.seeds),
             workload=min(_shuffled(space.workloads, random), key=lambda each: self._tried["workload", each]),
             nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
@@ -116,7 +116,7 @@ class CaseGenerator:
             is_heavy=space.varies_load and may_be_heavy and random.random() < 0.25,
         )
         if is_plain:
-            case = Case(case.seed, space.workloads[0], usual_size, {}, is_heavy=False)
+            case = RealCase(case.seed, space.workloads[0], usual_size, {}, is_heavy=False)
         self._tried["workload", case.workload] += 1
         tasks = self._some_tasks()
         if outage := self._skipped_outage(case, seconds):
@@ -135,7 +135,7 @@ class CaseGenerator:
                 break
         return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
 
-    def _with_chase(self, case: Case, seconds: float) -> Case:
+    def _with_chase(self, case: RealCase, seconds: float) -> RealCase:
         """Add a partition that follows the serving node to some cases, beside the episodes that they have."""
         cluster = self._space.rooms[case.nodes][0].cluster
         self._tried[CHASE,] += 1
@@ -143,12 +143,12 @@ class CaseGenerator:
         episode = chase(self._space, Random(f"chase/{case.seed}")) if is_due else None
         return _arranged(case, (*case.episodes, episode)) if episode and episode.seconds <= seconds else case
 
-    def try_again(self, case: Case) -> None:
+    def try_again(self, case: RealCase) -> None:
         """Take back what a case has tried, because its run decided nothing."""
         for episode in case.episodes:
             self._tried -= Counter(("fault", name) for name in episode.names)
 
-    def _aimed(self, case: Case, seconds: float) -> Case:
+    def _aimed(self, case: RealCase, seconds: float) -> RealCase:
         """Maybe add an episode with the maintenance that leads to crash points that were never hit."""
         random = self._random
         strikes = [name for name in self._others if self._can_strike(name)]
@@ -165,7 +165,9 @@ class CaseGenerator:
         self._tried.update([("aimed", name), *combinations(case, episode)])
         return _arranged(case, (*case.episodes, episode))
 
-    def mutate(self, parent: Case, seconds: float = float("inf"), *, may_be_heavy: bool = True) -> Case:
+    def mutate(
+        self, parent: RealCase, seconds: float = float("inf"), *, may_be_heavy: bool = True
+    ) -> RealCase:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
         random, case = self._random, replace(parent, seed=next(self.seeds), episodes=())
         fitting = [
@@ -192,7 +194,7 @@ class CaseGenerator:
             episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
         return _arranged(case, _shuffled(episodes, random))
 
-    def _skipped_outage(self, case: Case, seconds: float) -> Case | None:
+    def _skipped_outage(self, case: RealCase, seconds: float) -> RealCase | None:
         """Return a case with one very long outage, if the search may skip time and one is due."""
         space = self._space
         longest = min(space.usual[case.workload].spec.skip_idle / SECOND, SKIPPING_SPEED * seconds)
@@ -220,7 +222,7 @@ class CaseGenerator:
         by_operations = OUTAGE_OPERATIONS / self.throughput if self.throughput else 0.0
         return max(by_time, min(by_operations, LONGEST_OUTAGE_SECONDS))
 
-    def _outage(self, case: Case, tasks: Sequence[str]) -> Case:
+    def _outage(self, case: RealCase, tasks: Sequence[str]) -> RealCase:
         random, space = self._random, self._space
         names = [each for each in OUTAGE_FAULTS if each in space.faults]
         name = min(names, key=lambda each: self._tried[OUTAGE, case.workload, each])
@@ -241,13 +243,13 @@ class CaseGenerator:
     def _some_tasks(self) -> list[str]:
         return [name for name in self._tasks if self._random.random() < 0.4 or not self._tried["fault", name]]
 
-    def _addable(self, case: Case) -> list[str]:
+    def _addable(self, case: RealCase) -> list[str]:
         """Return the faults that a further episode of a case may have. Only one can be its last."""
         has_last = any(episode.is_last for episode in case.episodes)
         names = self._others or self._tasks
         return [name for name in names if not has_last or self._space.faults[name].overlaps]
 
-    def _least_tried(self, case: Case, tasks: Sequence[str], seconds: float) -> Episode:
+    def _least_tried(self, case: RealCase, tasks: Sequence[str], seconds: float) -> Episode:
         untried = [name for name in self._addable(case) if not self._tried["fault", name]]
 
         def novelty(episode: Episode) -> tuple[bool, bool, bool, float]:
@@ -263,7 +265,7 @@ class CaseGenerator:
         self._tried.update(combinations(case, best))
         return best
 
-    def _random_episode(self, case: Case, tasks: Sequence[str], among: Sequence[str]) -> Episode:
+    def _random_episode(self, case: RealCase, tasks: Sequence[str], among: Sequence[str]) -> Episode:
         name = self._random.choice(among or self._addable(case))
         length = self._random.choice(list(LENGTHS))
         main = self.fault(case, name, 0.0, self._seconds(length))
@@ -274,7 +276,7 @@ class CaseGenerator:
             length, main = "short", structs.replace(main, lasts=round(self._seconds("short"), 3))
         return self._episode(case, main, length, [each for each in tasks if each != name])
 
-    def _takes_all_down(self, case: Case, name: str) -> bool:
+    def _takes_all_down(self, case: RealCase, name: str) -> bool:
         fault, cluster = self._space.faults[name], self._space.rooms[case.nodes][0].cluster
         return len(cluster.members) == 1 and fault.stops_nodes and not isinstance(fault, Pause | FullDisk)
 
@@ -284,7 +286,7 @@ class CaseGenerator:
         seconds = unit * self._random.uniform(*LENGTHS[length])
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
-    def _episode(self, case: Case, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
+    def _episode(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
         """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
         random, recovery = self._random, min(self._space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
         faults = [main]
@@ -330,7 +332,7 @@ class CaseGenerator:
 
     def fault(
         self,
-        case: Case,
+        case: RealCase,
         name: str,
         at: float,
         lasts: float,
@@ -361,7 +363,7 @@ class CaseGenerator:
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
 
 
-def combinations(case: Case, episode: Episode) -> Iterator[tuple[object, ...]]:
+def combinations(case: RealCase, episode: Episode) -> Iterator[tuple[object, ...]]:
     """Yield the combinations of choices that an episode tries. The search wants each at least once."""
     main, *company = episode.faults
     stalls = main.parameters.get(STALLS.get(main.fault, "")) == main.lasts
@@ -393,7 +395,7 @@ def _pairs(episode: Episode) -> list[tuple[object, ...]]:
     return [("pair", frozenset(pair)) for pair in subsets(episode.names, 2)]
 
 
-def _arranged(case: Case, episodes: Sequence[Episode]) -> Case:
+def _arranged(case: RealCase, episodes: Sequence[Episode]) -> RealCase:
     """Return a case with these episodes, of which at most one has to be the last."""
     return replace(case, episodes=tuple(sorted(episodes, key=lambda episode: episode.is_last)))
 

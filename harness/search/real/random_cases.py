@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from .cases import Case
+    from .cases import RealCase
     from .search import CaseRun, Progress
-    from .space import Space
+    from .space import RealSpace
 
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
@@ -41,16 +41,16 @@ RUNS_KEPT = 3
 class RandomCases:
     """Never runs out of cases. It records in `progress` what their runs showed."""
 
-    def __init__(self, space: Space, seed: int, progress: Progress) -> None:
+    def __init__(self, space: RealSpace, seed: int, progress: Progress) -> None:
         self._space, self._progress = space, progress
         self._generator = CaseGenerator(space, seed, progress.points)
         self._random = Random(seed)
-        self._corpus: list[tuple[Case, frozenset[Feature]]] = []
+        self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
         self._dense = DenseCases(space) if has_dense_cases(space) else None
         self._turns = count()
         self._untested = list(space.faults)
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case:
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
         progress, turn = self._progress, next(self._turns)
         if self._dense and turn % EPISODES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
@@ -100,11 +100,11 @@ class RandomCases:
         progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
 
 
-def _has_weather(space: Space, turn: int) -> bool:
+def _has_weather(space: RealSpace, turn: int) -> bool:
     return bool(space.weather) and turn % WEATHER_PERIOD == 1
 
 
-def case_of(space: Space, seed: int, seconds: float) -> Case:
+def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:
     """Return the case of a seed for independent runs, such as those of a campaign.
 
     The seeds of one block share a generator, so together they cover its combinations as a search does.

@@ -26,7 +26,7 @@ from ...runner.run import FAILED_START
 from ...runner.unfinished import scratch_store, with_what_was_recorded
 from ...spec.options import run_words
 from ...store.directory import RunDirectory, move_run
-from ...store.run_journals import Run, record_runs
+from ...store.run_journals import RunResult, record_runs
 from ...support.subcommand import Subcommand
 from ...support.typed_json import to_json
 from ...support.workers import cores
@@ -41,8 +41,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ...faults.plan import Plan
-    from .cases import Case
-    from .space import Space
+    from .cases import RealCase
+    from .space import RealSpace
 
 POLL_SECONDS = 0.05
 START_SECONDS = 3.0
@@ -57,9 +57,9 @@ CUT_OFF = "The search's time ran out, when this run had been waiting for the sys
 class CaseRun:
     """A case that was run. `result` is its line in the store's journal, and `run` its directory, if kept."""
 
-    case: Case
+    case: RealCase
     plan: Plan
-    result: Run
+    result: RunResult
     ended: float
     """Seconds into the search at which the run ended. While it goes on, those at which it began."""
     finding: Fingerprint | None = None
@@ -130,7 +130,7 @@ class Budget:
 class CaseSource(Protocol):
     """Where the cases of a search come from: `random_cases.py`, or a sweep."""
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> Case | None:
+    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
         """Return a case whose faults should fit into `seconds`, or None if there is none until a run ends."""
 
     def keeps(self, case_run: CaseRun) -> bool:
@@ -140,7 +140,7 @@ class CaseSource(Protocol):
         """Take the result of a case. `run` is its directory, if it has one; it may be gone afterwards."""
 
 
-class Search:
+class RealSearch:
     """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there.
 
     With `main`, the function behind the command line, its runs are forks of this process.
@@ -148,7 +148,7 @@ class Search:
 
     def __init__(
         self,
-        space: Space,
+        space: RealSpace,
         store: Path,
         budget: Budget,
         seed: int,
@@ -268,7 +268,7 @@ class Search:
             return False
         return not started or self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
 
-    def _next_case(self) -> Case | None:
+    def _next_case(self) -> RealCase | None:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
         is_free = sum(
             case_run.case.is_heavy and not _is_torn_down(process.store)
@@ -276,11 +276,11 @@ class Search:
         ) < max(1, cores() // 2)
         return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
 
-    def _start(self, case: Case, work: Path) -> None:
+    def _start(self, case: RealCase, work: Path) -> None:
         plan, folder = case.plan(self._space), work / str(case.seed)
         self._last_seed = case.seed
         options, system = case.options(self._space), self._space.system
-        result = Run(
+        result = RunResult(
             system=system.name,
             backend=options.on or "",
             workload=case.workload,
@@ -401,7 +401,7 @@ class Search:
         return reason.replace(str(left), str(kept)), kept
 
 
-def _fault_seconds(case: Case) -> float:
+def _fault_seconds(case: RealCase) -> float:
     if case.load is not None:
         return case.load.seconds
     return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)

@@ -32,7 +32,7 @@ OTHER_SIZE = 5
 
 
 @dataclass(frozen=True)
-class Space:
+class RealSpace:
     """The choices of a search. `fixed` holds what the user gave; its `faults` and `plan` are unset."""
 
     fixed: RunOptions
@@ -52,7 +52,7 @@ class Space:
     has_named_faults: bool = False
     """Whether the user chose the faults, so that none may be left out."""
 
-    def without(self, lacks: Collection[str]) -> Space:
+    def without(self, lacks: Collection[str]) -> RealSpace:
         """Return the space without the faults that need some capabilities."""
 
         def possible(faults: Mapping[str, Fault]) -> dict[str, Fault]:
@@ -86,7 +86,7 @@ class Space:
         )
 
 
-def open_space(options: RunOptions) -> Space:
+def open_space(options: RunOptions) -> RealSpace:
     """Return the space of a search. Options that are unset are varied."""
     if names_running_system(options.settings):
         raise UsageError(
@@ -111,7 +111,7 @@ def open_space(options: RunOptions) -> Space:
     # Workers have a pace of their own. More load would only be a backlog, for which each run has to wait.
     has_own_pace = is_program or any(run.resolved.workload.awaited_notes for run in usual.values())
     faults = _faults(options.faults, first)
-    return Space(
+    return RealSpace(
         fixed=replace(fixed, on=spec.on),
         system=system,
         workloads=tuple(workloads),

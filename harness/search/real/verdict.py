@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Member
 
     from .search import CaseRun, Progress
-    from .space import Space
+    from .space import RealSpace
 
 
-def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
+def verdict_of(space: RealSpace, progress: Progress, seed: int) -> dict[str, Any]:
     """Return the verdict of a search."""
     undecided, kept = (
         progress.undecided,
@@ -68,7 +68,7 @@ def verdict_of(space: Space, progress: Progress, seed: int) -> dict[str, Any]:
     }
 
 
-def _conclude(space: Space, progress: Progress) -> Summary:
+def _conclude(space: RealSpace, progress: Progress) -> Summary:
     tally, doubts = progress.tally, []
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
     counts, impossible = _fault_counts(space, _valid(progress)), set(progress.left_out)
@@ -128,7 +128,7 @@ def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
     ]
 
 
-def _fault_counts(space: Space, case_runs: Sequence[CaseRun]) -> dict[str, int]:
+def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, int]:
     counts: Counter[str] = Counter()
     for case_run in case_runs:
         if case_run.case.is_dense:
@@ -153,7 +153,7 @@ def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
     }
 
 
-def _members(space: Space, nodes: str | None) -> Sequence[Member]:
+def _members(space: RealSpace, nodes: str | None) -> Sequence[Member]:
     return (
         space.rooms[nodes][0].cluster.members
         if nodes in space.rooms
@@ -161,7 +161,7 @@ def _members(space: Space, nodes: str | None) -> Sequence[Member]:
     )
 
 
-def _coverage(space: Space, progress: Progress) -> dict[str, Any]:
+def _coverage(space: RealSpace, progress: Progress) -> dict[str, Any]:
     """Count what the valid runs tried, and what all runs showed."""
     valid = _valid(progress)
     groups = [group for case_run in valid for group in _tested(case_run)]

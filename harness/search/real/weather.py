@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 from ...faults.base import CONNECTION_FAULTS
 from ...faults.plan import PlannedFault
 from ..generate.distributions import draws
-from .cases import DENSE, Case, Episode
+from .cases import DENSE, Episode, RealCase
 from .generate import CaseGenerator
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..generate.distributions import Draws
-    from .space import Space
+    from .space import RealSpace
 
 TURNS = ("lossy", "slow", "lossy", "slow-disk")
 """Loss finds the most, so it comes first and twice."""
@@ -29,13 +29,13 @@ SECONDS, RECOVERIES = 14.0, 3.0
 SHORTEST_SECONDS = 0.1
 
 
-def weather_case(space: Space, seed: int, turn: int, seconds: float) -> Case:
+def weather_case(space: RealSpace, seed: int, turn: int, seconds: float) -> RealCase:
     """Return a case of at most some seconds. `turn` counts these cases, and chooses the kind of weather."""
     random, kinds = draws(seed, "weather"), [name for name in TURNS if name in space.weather]
     name = kinds[turn % len(kinds)]
     lasts = round(min(seconds, max(SECONDS, RECOVERIES * space.system.recovery)), 3)
     workload = space.workloads[turn // len(kinds) % len(space.workloads)]
-    case = Case(seed, workload, next(iter(space.rooms)), {}, is_heavy=False)
+    case = RealCase(seed, workload, next(iter(space.rooms)), {}, is_heavy=False)
     weather = PlannedFault("", name, lasts, 0.0, target="all", parameters=_strength(name, random))
     # Other faults leave few operations to the weather, so it has the first half to itself.
     faults = (weather, *_quick_faults(space, case, random, lasts / 2, lasts))
@@ -50,7 +50,9 @@ def _strength(name: str, random: Draws) -> dict[str, Any]:
     return {"delay": delay, "jitter": 3 * delay} if name == "slow" else {"delay": delay}
 
 
-def _quick_faults(space: Space, case: Case, random: Draws, at: float, end: float) -> Iterator[PlannedFault]:
+def _quick_faults(
+    space: RealSpace, case: RealCase, random: Draws, at: float, end: float
+) -> Iterator[PlannedFault]:
     generator, recovery = CaseGenerator(space, case.seed), space.system.recovery
     names = [
         name

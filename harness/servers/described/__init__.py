@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...errors import UsageError
 from .. import ServerNode, ServerRole, Servers, fault, hook, maintenance
-from .calls import Session, UnclearAnswerError
-from .form import MAINTENANCE, OPERATIONS, Call, Command, Process, Role, Server, read_description
+from .calls import DescribedSession, UnclearAnswerError
+from .form import MAINTENANCE, OPERATIONS, CallTable, Command, Process, RoleTable, Server, read_description
 from .templates import DATA, arguments, fill
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ class Described(Servers):
     """Starts nodes and connects to them as the file says. `load_module` adds the operations."""
 
     server: ClassVar[Server]
-    calls: ClassVar[dict[str, Call]]
+    calls: ClassVar[dict[str, CallTable]]
     here: ClassVar[Path]
 
     def start(self, node: ServerNode) -> list[str]:
@@ -57,9 +57,9 @@ class Described(Servers):
     def _process(self, node: ServerNode) -> Process:
         return self.server.roles.get(node.role, self.server)
 
-    def connect(self, node: ServerNode, timeout: float) -> Session:
+    def connect(self, node: ServerNode, timeout: float) -> DescribedSession:
         """Return a session; it connects with its first request."""
-        return Session(self._variables(node), timeout, node.endpoint)
+        return DescribedSession(self._variables(node), timeout, node.endpoint)
 
     def client_words(self, node: ServerNode) -> list[str]:
         """Return the arguments and input of the operations that are commands, without keys and values."""
@@ -158,7 +158,7 @@ def _needs_a_start(path: Path) -> Callable[..., Any]:
     return start
 
 
-def _role(role: Role) -> ServerRole:
+def _role(role: RoleTable) -> ServerRole:
     given = {field.name: getattr(role, field.name, None) for field in fields(ServerRole)} | {
         "count": role.nodes
     }
@@ -184,8 +184,8 @@ def _commanding(name: str, command: Command) -> Callable[..., Any]:
     return words
 
 
-def _method(name: str, call: Call) -> Callable[..., Any]:
-    def perform(self: Described, db: Session, *data: Any) -> Any:
+def _method(name: str, call: CallTable) -> Callable[..., Any]:
+    def perform(self: Described, db: DescribedSession, *data: Any) -> Any:
         names = OPERATIONS.get(name, MAINTENANCE).arguments
         if name == "remove-guest":
             data = (self.guest_prefix,)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...running.endpoints import Endpoint
-    from .form import Answer, Call
+    from .form import Answer, CallTable
 
 TLS_OPTIONS = ("cacert", "cert", "key")
 """The options of an endpoint's URL. Each names a file."""
@@ -48,7 +48,7 @@ class Reply(NamedTuple):
         return f"status {self.status}: {self.text[:MAX_QUOTED_CHARS]!r}"
 
 
-class Session:
+class DescribedSession:
     """One client of one node. Its HTTP connections stay open between operations."""
 
     def __init__(
@@ -59,7 +59,7 @@ class Session:
         self._variables, self._timeout, self._endpoint = variables, timeout, endpoint
         self._connections: dict[str, HTTPConnection] = {}
 
-    def perform(self, call: Call, **data: Any) -> Any:
+    def perform(self, call: CallTable, **data: Any) -> Any:
         """Return the operation's result.
 
         Raises:
@@ -75,7 +75,7 @@ class Session:
         for each in self._connections.values():
             each.close()
 
-    def _run(self, call: Call, variables: Mapping[str, Any]) -> Reply:
+    def _run(self, call: CallTable, variables: Mapping[str, Any]) -> Reply:
         command = [fill(word, variables) for word in arguments(call.run or ())]
         given = fill(call.stdin, variables).encode()
         try:
@@ -89,7 +89,7 @@ class Session:
         output = ended.stdout + ended.stderr if ended.returncode else ended.stdout
         return Reply(ended.returncode, not ended.returncode, output.decode(errors="replace").strip())
 
-    def _request(self, call: Call, variables: Mapping[str, Any]) -> Reply:
+    def _request(self, call: CallTable, variables: Mapping[str, Any]) -> Reply:
         method = next(each for each in METHODS if getattr(call, each) is not None)
         url = urlsplit(fill(getattr(call, method), variables, "url"))
         headers = {name.title(): fill(each, variables) for name, each in call.headers.items()}
@@ -124,7 +124,7 @@ class Session:
         return HTTPSConnection(place, timeout=self._timeout, context=context)
 
 
-def interpret(call: Call, reply: Reply) -> Any:
+def interpret(call: CallTable, reply: Reply) -> Any:
     """Return what a reply means: a value, a list of values, None for absent, True for ok, False for refused.
 
     Raises:
@@ -144,7 +144,7 @@ def interpret(call: Call, reply: Reply) -> Any:
     return None if outcome == "absent" else outcome == "ok"
 
 
-def _value(call: Call, found: re.Match[str]) -> Any:
+def _value(call: CallTable, found: re.Match[str]) -> Any:
     """Return the pattern's last group: as a JSON value if it is one, such as a number, else as text."""
     text = found[found.re.groups]
     if call.decode == "base64":

@@ -32,7 +32,7 @@ class Answer(Struct, frozen=True, forbid_unknown_fields=True):
     status: int | None = None
 
 
-class Call(Struct, frozen=True, forbid_unknown_fields=True):
+class CallTable(Struct, frozen=True, forbid_unknown_fields=True):
     """One operation: an HTTP request or a command, and what its answers mean."""
 
     get: str | None = None
@@ -63,7 +63,7 @@ class Call(Struct, frozen=True, forbid_unknown_fields=True):
         }
 
 
-class Task(Call, frozen=True, forbid_unknown_fields=True):
+class Task(CallTable, frozen=True, forbid_unknown_fields=True):
     """A table [maintenance.NAME]: a call that is a fault, done `on` any node or on the leader."""
 
     on: Literal["any", "leader"] = "any"
@@ -95,7 +95,7 @@ class Process(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     startup: Timespan | None = None
 
 
-class Role(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class RoleTable(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A table [roles.NAME]: the fields of `ServerRole` too."""
 
     after: str | tuple[str, ...] | dict[str, str] = ()
@@ -110,7 +110,7 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     name: str | None = None
     summary: str | None = None
-    roles: dict[str, Role] = {}
+    roles: dict[str, RoleTable] = {}
     compose: str | tuple[str, ...] | None = None
     clients_use: str | tuple[str, ...] | None = None
     member: str = "${address}"
@@ -129,36 +129,36 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     recovery: Timespan | None = None
 
 
-class Operation(Struct, frozen=True):
+class OperationForm(Struct, frozen=True):
     """The parameters of an operation, and the outcomes that the file must name."""
 
     arguments: tuple[str, ...]
     needs: tuple[str, ...]
 
 
-_READ = Operation(("key",), ("value", "absent"))
-_WRITE = Operation(("key", "value"), ("ok",))
-_OF_A_MEMBER = Operation(("node.name", "node.number", "node.address", "node.port"), ("ok",))
+_READ = OperationForm(("key",), ("value", "absent"))
+_WRITE = OperationForm(("key", "value"), ("ok",))
+_OF_A_MEMBER = OperationForm(("node.name", "node.number", "node.address", "node.port"), ("ok",))
 OPERATIONS = {
     "read": _READ,
     "write": _WRITE,
-    "cas": Operation(("key", "old", "new"), ("ok", "refused")),
+    "cas": OperationForm(("key", "old", "new"), ("ok", "refused")),
     "add": _WRITE,
-    "final-read": Operation(("key",), ("ok", "values")),
+    "final-read": OperationForm(("key",), ("ok", "values")),
     "enqueue": _WRITE,
     "dequeue": _READ,
-    "delete": Operation(("key",), ("ok",)),
-    "remove-guest": Operation(("prefix",), ("ok",)),
-    "ready": Operation((), ("ok",)),
-    "restarted": Operation((), ("ok",)),
-    "leads": Operation((), ("value",)),
+    "delete": OperationForm(("key",), ("ok",)),
+    "remove-guest": OperationForm(("prefix",), ("ok",)),
+    "ready": OperationForm((), ("ok",)),
+    "restarted": OperationForm((), ("ok",)),
+    "leads": OperationForm((), ("value",)),
     "remove-node": _OF_A_MEMBER,
     "add-node": _OF_A_MEMBER,
 }
-MAINTENANCE = Operation((), ("ok",))
+MAINTENANCE = OperationForm((), ("ok",))
 
 
-def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
+def read_description(path: Path) -> tuple[Server, dict[str, CallTable]]:
     """Return the server that a file describes, and its operations by name.
 
     Raises:
@@ -180,7 +180,7 @@ def read_description(path: Path) -> tuple[Server, dict[str, Call]]:
     calls = {}
     for name in filter(document.__contains__, OPERATIONS):
         try:
-            calls[name] = from_json(Call, document[name], f"{path}: [{name}]")
+            calls[name] = from_json(CallTable, document[name], f"{path}: [{name}]")
         except MisfitError as error:
             if error.path and error.path[0] in Server.__struct_fields__:
                 raise UsageError(f"{error} Move it above the first [table] of the file.") from error
@@ -256,7 +256,7 @@ def _check_required(path: Path, server: Server) -> None:
         raise UsageError(f"{path}: [roles.{name}] needs `start`.")
 
 
-def _check_request(path: Path, name: str, call: Call, known: list[str]) -> None:
+def _check_request(path: Path, name: str, call: CallTable, known: list[str]) -> None:
     ways = [each for each in (*METHODS, "run") if getattr(call, each) is not None]
     with _at(path, f"[{name}]"):
         if len(ways) != 1:
@@ -277,7 +277,7 @@ def _check_request(path: Path, name: str, call: Call, known: list[str]) -> None:
             check(template, [*known, "user", "password"])  # not in arguments, which `ps` shows
 
 
-def _check_outcomes(path: Path, name: str, call: Call, needs: tuple[str, ...]) -> None:
+def _check_outcomes(path: Path, name: str, call: CallTable, needs: tuple[str, ...]) -> None:
     with _at(path, f"[{name}]"):
         for outcome in (*OUTCOMES, "values"):
             if getattr(call, outcome) is None and outcome in needs:

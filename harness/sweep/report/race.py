@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...backends.base import CLIENTS
 from ...faults import trials
-from ...faults.trials import MESSAGE_FAULTS, Call, MessageFault, Trial
+from ...faults.trials import MESSAGE_FAULTS, MessageFault, Trial, TrialCall
 from ...report.text import GAP, as_json, shorten, wrap
 from ...support.typed_json import from_json
 from ..trials.idle import unasked_roles
@@ -91,7 +91,7 @@ def race_of(context: Mapping[str, Any] | None) -> Race | None:
     return Race(trial, record, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
 
 
-def call_in_words(call: Call) -> str:
+def call_in_words(call: TrialCall) -> str:
     return " ".join([call.f, *(as_json(part) for part in (call.key, call.value) if part is not None)])
 
 

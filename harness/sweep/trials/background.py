@@ -11,7 +11,7 @@ from splitbrain.checkers.protocols.background_jobs import END
 from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
-from ...faults.trials import Call, Trial
+from ...faults.trials import Trial, TrialCall
 from ...idle.waits import MAX_LEG
 from .idle import Polling
 
@@ -126,4 +126,4 @@ class Jobs:
     def _submit_filler(self, f: str) -> None:
         job = f"job-{next(self._fillers)}"
         with self._traffic.for_nobody(job):
-            self._stage.call(Call(f, value=job), FILLER_THREAD)
+            self._stage.call(TrialCall(f, value=job), FILLER_THREAD)

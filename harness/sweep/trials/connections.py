@@ -11,8 +11,8 @@ from .log import UnreadLink
 
 if TYPE_CHECKING:
     from ...faults.trials import MessageFault
-    from .labels.base import Reply, Request
-    from .log import Link, Message
+    from .labels.base import LabelledRequest, Reply
+    from .log import Message, RoleLink
 
 UNFINISHED = "a request that never ended"
 
@@ -37,7 +37,7 @@ class Connection:
 
     client: str
     server: str
-    link: Link
+    link: RoleLink
     latest: OpenRequest | None = None
     """A COMMIT names no key, and belongs to whoever the request before it does."""
     last_sent: int | None = None
@@ -54,7 +54,7 @@ class Connection:
             return None
         return UnreadLink(self.link.asker, self.link.asked, self._reader.unreadable)
 
-    def request(self, data: bytes, now: int) -> Request | None:
+    def request(self, data: bytes, now: int) -> LabelledRequest | None:
         """Take the client's data. Return the request that it completes, which the caller adds to `open`."""
         self.last_sent = now
         request = self._reader.request(data)

@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ...faults.trials import HOLDS, REPLY_HAS_DATA, REPLY_NAMES_KEY, RIVAL_SECONDS, STALL, Call, Trial
+from ...faults.trials import HOLDS, REPLY_HAS_DATA, REPLY_NAMES_KEY, RIVAL_SECONDS, STALL, Trial, TrialCall
 from ...generators import lift
 from .background import BACKGROUND_SECONDS, JOB_SECONDS, MIN_QUIET_SECONDS, REST_SECONDS, Jobs, Quiet
 from .checks import TrialChecks
@@ -250,7 +250,7 @@ class _Trials:
         if record.rival_outcome == "info" and all(message.side != "rival" for message in record.messages):
             record.unjudged = f"the rival {trial.rival.f} never reached the system"
 
-    def _start_rival(self, call: Call, trial: Trial, record: TrialRecord, held: Message) -> Ordered:
+    def _start_rival(self, call: TrialCall, trial: Trial, record: TrialRecord, held: Message) -> Ordered:
         """Run the rival until it ends or is overdue, and again as the trial allows. Return its last call."""
         repeats = trial.repeats if call.f == trial.operation.f else 0
         while True:
@@ -299,7 +299,7 @@ class _Trials:
             if not record.unjudged and (last := self._insist(call, thread, ("ok",))).outcome != "ok":
                 record.unjudged = f"{call.f} kept failing afterwards, with {_result_of(last)}"
 
-    def _insist(self, call: Call, thread: int, wanted: tuple[str, ...]) -> Ordered:
+    def _insist(self, call: TrialCall, thread: int, wanted: tuple[str, ...]) -> Ordered:
         """Repeat a call until it ends as wanted, while the system may still recover. Return the last try."""
         stage = self._stage
         deadline = stage.now() + round(self._recovery * SECOND)

@@ -82,7 +82,7 @@ class UnreadLink(Struct, frozen=True):
     protocol: str
 
 
-class Link(Struct, kw_only=True, omit_defaults=True):
+class RoleLink(Struct, kw_only=True, omit_defaults=True):
     """All that one role said to another in a run, counted before anything is told apart."""
 
     asker: str
@@ -139,7 +139,7 @@ class TrialLog(Struct, kw_only=True):
     idle: list[Message] = []
     between: list[Message] = []
     """The messages outside of trials: at the start, at rest, of the calls `before`, and at the end."""
-    links: list[Link] = []
+    links: list[RoleLink] = []
     rehearsed: bool = False
     """Whether the workload's final operations also ran between trials. Those are not in the history."""
 

@@ -33,7 +33,7 @@ from ...faults.trials import (
 )
 
 if TYPE_CHECKING:
-    from .labels.base import Reply, Request
+    from .labels.base import LabelledRequest, Reply
     from .log import Message
 
 INHERITED: tuple[Mark, ...] = (REQUEST_NAMES_ID, REQUEST_IS_NEW)
@@ -63,7 +63,12 @@ class Marker:
         self._new_digests = set()
 
     def mark_request(
-        self, message: Message, request: Request, owner: int | None, server: str, previous: Message | None
+        self,
+        message: Message,
+        request: LabelledRequest,
+        owner: int | None,
+        server: str,
+        previous: Message | None,
     ) -> None:
         """Mark a request to the node `server`. `previous` is the one before it in its transaction."""
         if owner is not None:

@@ -13,7 +13,7 @@ from ...generators import Answer, Completion, Context, Event, Generator, Invocat
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ...faults.trials import Call
+    from ...faults.trials import TrialCall
     from ...runner.interpreter import Recorder
 
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 class Ordered:
     """An operation that was ordered, with its completion once it has ended."""
 
-    call: Call
+    call: TrialCall
     done: Completion | None = None
 
     @property
@@ -43,7 +43,7 @@ class Script(Generator):
         self._waiting: dict[int, Ordered] = {}
         self._open: dict[int, Ordered] = {}
 
-    def order(self, call: Call, thread: int) -> Ordered:
+    def order(self, call: TrialCall, thread: int) -> Ordered:
         """Have a thread begin an operation as soon as it is free."""
         self._waiting[thread] = Ordered(call)
         return self._waiting[thread]

@@ -15,7 +15,7 @@ from ...faults.actions import restart_allowance
 from ...faults.nemesis import AddFault
 from ...faults.occurrence import FaultRecord
 from ...faults.plan import PlannedFault
-from ...faults.trials import HOLDS, KILL, Call
+from ...faults.trials import HOLDS, KILL, TrialCall
 from ...idle.waits import IdleTime
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class Stage:
         """How long an operation can take, with a margin. By then the interpreter has given it up."""
         return 2 * self._phases.interpreter.timeout / SECOND
 
-    def begin(self, call: Call, thread: int) -> Ordered:
+    def begin(self, call: TrialCall, thread: int) -> Ordered:
         """Begin an operation."""
         self._phases.interpreter.go_on(self._script)
         return self._script.order(call, thread)
@@ -66,7 +66,7 @@ class Stage:
         self.wait(lambda: ordered.done is not None, self.operation_seconds)
         return ordered.outcome
 
-    def call(self, call: Call, thread: int) -> str:
+    def call(self, call: TrialCall, thread: int) -> str:
         """Carry an operation out, and return its outcome."""
         return self.finish(self.begin(call, thread))
 

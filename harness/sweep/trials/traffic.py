@@ -28,7 +28,7 @@ from ...backends.base import CLIENTS
 from ...faults.trials import NAMES_OTHER_KEY, MessageFault, MessagePoint, Trial
 from .connections import Connection, OpenRequest
 from .labels.shapes import digest_of_reply
-from .log import Link, Message, Side, TrialLog, TrialRecord
+from .log import Message, RoleLink, Side, TrialLog, TrialRecord
 from .marks import Marker
 from .owners import NOBODY, Owners
 
@@ -57,7 +57,7 @@ class Traffic:
     ) -> None:
         self._log, self._roles, self._now, self._answer = log, {**roles, CLIENTS: CLIENTS}, now, answer
         self._connections: dict[tuple[str, int], Connection] = {}
-        self._links: dict[tuple[str, str], Link] = {}
+        self._links: dict[tuple[str, str], RoleLink] = {}
         self._owners, self._marker = Owners(), Marker()
         self._last_spoke: dict[str, int] = {}
         self._number: int | None = None
@@ -191,7 +191,7 @@ class Traffic:
     def _connect(self, client: str, server: str) -> Connection:
         asker, asked = self._roles[client], self._roles[server]
         if (asker, asked) not in self._links:
-            self._links[asker, asked] = Link(asker=asker, asked=asked)
+            self._links[asker, asked] = RoleLink(asker=asker, asked=asked)
             self._log.links.append(self._links[asker, asked])
         return Connection(client, server, self._links[asker, asked])
 

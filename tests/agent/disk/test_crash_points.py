@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from splitbrain.agent.disk.crash_points import ANY_POINT, Call, CrashPoints, Patterns, Point, Trigger
+from splitbrain.agent.disk.crash_points import ANY_POINT, CrashPoints, DiskCall, DiskTrigger, Patterns, Point
 
 
 @pytest.mark.parametrize(
@@ -37,9 +37,9 @@ def reported(points, field="seen"):
 def test_names_that_differ_only_by_a_hash_are_one_point_also_the_first_ones():
     points = CrashPoints(Random(0))
     for name in ("ec", "cb", "1f", "da", "07", "ff", "3c"):
-        for call in (Call("create", f"blocks/{name}/data"), Call("fsyncdir", f"blocks/{name}")):
+        for call in (DiskCall("create", f"blocks/{name}/data"), DiskCall("fsyncdir", f"blocks/{name}")):
             points.observe(call, 0.0, unsynced_data=False)
-    points.observe(Call("write", "db"), 0.0, unsynced_data=False)
+    points.observe(DiskCall("write", "db"), 0.0, unsynced_data=False)
     assert reported(points) == {
         ("create blocks/*/data", ""),
         ("fsyncdir blocks/*", "create blocks/*/data"),
@@ -48,28 +48,28 @@ def test_names_that_differ_only_by_a_hash_are_one_point_also_the_first_ones():
 
 
 def test_a_trigger_that_watches_counts_the_calls_of_its_time_and_strikes_after_it():
-    points, trigger = CrashPoints(Random(0)), Trigger("t", ANY_POINT, {"watch": 5}, 0)
+    points, trigger = CrashPoints(Random(0)), DiskTrigger("t", ANY_POINT, {"watch": 5}, 0)
     points.ready(0.0)
-    points.observe(Call("create", "schema"), 1.0, unsynced_data=False)
+    points.observe(DiskCall("create", "schema"), 1.0, unsynced_data=False)
     points.aim(trigger, 2.0)
     fired = [
         points.fires(trigger, call, points.observe(call, now, unsynced_data=False), now)
-        for call, now in ((Call("write", "log"), 3.0), (Call("fsync", "log"), 7.5))
+        for call, now in ((DiskCall("write", "log"), 3.0), (DiskCall("fsync", "log"), 7.5))
     ]
     assert (fired, reported(points, "watched")) == ([False, True], {("write log", "")})
 
 
 def test_a_trigger_leaves_the_files_of_narrower_points_alone():
-    points, trigger = CrashPoints(Random(0)), Trigger("t", "write *", {"besides": ["*.log"]}, 0)
-    calls = [Call("write", "7.log"), Call("write", "7")]
+    points, trigger = CrashPoints(Random(0)), DiskTrigger("t", "write *", {"besides": ["*.log"]}, 0)
+    calls = [DiskCall("write", "7.log"), DiskCall("write", "7")]
     fired = [points.fires(trigger, call, points.observe(call, 0, unsynced_data=False), 0) for call in calls]
     assert fired == [False, True]
 
 
 def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():
     points = CrashPoints(Random(0))
-    for first in (Call("create", "d/1.log"), Call("rename", "d/2.base", "tmp")):
-        for call in (first, Call("rename", "d/manifest", "d/next"), Call("fsyncdir", "d")):
+    for first in (DiskCall("create", "d/1.log"), DiskCall("rename", "d/2.base", "tmp")):
+        for call in (first, DiskCall("rename", "d/manifest", "d/next"), DiskCall("fsyncdir", "d")):
             points.observe(call, 0.0, unsynced_data=False)
     assert [each.follows for each in points.seen if each.kind == "fsyncdir"] == [
         "create d/*.log",
@@ -79,12 +79,12 @@ def test_syncs_of_one_folder_are_told_apart_by_what_they_make_durable():
 
 def strike(points, now, where):
     """Run a log that skips every 50th sync, at 50 writes a second, until a trigger fires."""
-    trigger = Trigger("t", ANY_POINT, where, 0)
+    trigger = DiskTrigger("t", ANY_POINT, where, 0)
     points.ready(now)
     points.aim(trigger, now)
     for number in range(1, 1000):
         now += 0.02
-        for call in [Call("write", "log"), Call("fsync", "log")][: 1 if number % 50 == 0 else 2]:
+        for call in [DiskCall("write", "log"), DiskCall("fsync", "log")][: 1 if number % 50 == 0 else 2]:
             point = points.observe(call, now, unsynced_data=True)
             if points.fires(trigger, call, point, now):
                 points.died(now)
@@ -106,27 +106,27 @@ def test_calls_of_a_recovery_behind_an_open_port_are_not_waited_for_while_the_se
     points = CrashPoints(Random(0))
     _, now = strike(points, 0.0, {})
     points.ready(now)
-    replay = points.observe(Call("truncate", "log"), now + 1, unsynced_data=False)
+    replay = points.observe(DiskCall("truncate", "log"), now + 1, unsynced_data=False)
     for recovery in (True, False) * 10:
-        trigger = Trigger("t", ANY_POINT, {"recovery": recovery}, 0)
+        trigger = DiskTrigger("t", ANY_POINT, {"recovery": recovery}, 0)
         points.aim(trigger, now + 2)
         assert (trigger.wanted == replay) is recovery
 
 
 def test_a_call_behind_an_unsynced_truncation_is_struck_at_once_but_only_a_few_times():
-    points, call = CrashPoints(Random(0)), Call("write", "state")
+    points, call = CrashPoints(Random(0)), DiskCall("write", "state")
     points.ready(0.0)
     point = points.observe(call, 0.0, unsynced_data=True, truncated=True)
-    trigger = Trigger("t", ANY_POINT, {}, 0, latest=9.0)
+    trigger = DiskTrigger("t", ANY_POINT, {}, 0, latest=9.0)
     assert [points.fires(trigger, call, point, 0.0) for _ in range(4)] == [True, True, True, False]
 
 
 def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
     points = CrashPoints(Random(0))
-    trigger = Trigger("t", "write *.log", {"follows": "write", "recovery": True}, 1)
+    trigger = DiskTrigger("t", "write *.log", {"follows": "write", "recovery": True}, 1)
 
     def fires(kind, path):
-        call = Call(kind, path)
+        call = DiskCall(kind, path)
         return points.fires(trigger, call, points.observe(call, 0.0, unsynced_data=False), 0.0)
 
     assert not any(fires("write", "a.log") for _ in range(5)), "the server has not restarted yet"
@@ -137,9 +137,9 @@ def test_a_named_point_counts_only_the_calls_that_match_all_its_conditions():
 
 def test_the_calls_of_a_restart_are_told_from_those_of_the_first_start_and_of_service():
     points = CrashPoints(Random(0))
-    points.observe(Call("mkdir", "data"), 0.0, unsynced_data=False)
+    points.observe(DiskCall("mkdir", "data"), 0.0, unsynced_data=False)
     points.ready(1.0)
-    points.observe(Call("write", "log"), 2.0, unsynced_data=False)
+    points.observe(DiskCall("write", "log"), 2.0, unsynced_data=False)
     points.died(3.0)
-    points.observe(Call("truncate", "log"), 4.0, unsynced_data=False)
+    points.observe(DiskCall("truncate", "log"), 4.0, unsynced_data=False)
     assert [(point["serving"], point["recovering"]) for point in points.report()] == [(0, 0), (1, 0), (0, 1)]

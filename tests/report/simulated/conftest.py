@@ -13,7 +13,7 @@ from splitbrain.faults.plan import Plan
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import Resolved
-from splitbrain.spec.run_spec import Operation, Place, RunSpec
+from splitbrain.spec.run_spec import Place, RunSpec, ScriptedOperation
 from splitbrain.support.typed_json import from_json
 from splitbrain.systems.contract import MILLISECOND, Json
 from splitbrain.systems.key_value import KeyValueMachine
@@ -82,7 +82,8 @@ def told(lines, node=Copies, faults=(), duration=1.0, nodes=3, **more: Any):
         concurrency=3,
         patience=0.0,
         operations=tuple(
-            Operation(round(at * 1000) * MILLISECOND, thread, f, "k", value) for at, thread, f, value in lines
+            ScriptedOperation(round(at * 1000) * MILLISECOND, thread, f, "k", value)
+            for at, thread, f, value in lines
         ),
         **more,
     )

@@ -5,7 +5,7 @@ from importlib import metadata
 
 import pytest
 
-from splitbrain.faults.trials import Call, Trial
+from splitbrain.faults.trials import Trial, TrialCall
 from splitbrain.plugins.libraries import library_versions
 from splitbrain.sweep.report.race import brief, race_of, render_race, shorten_step
 from splitbrain.sweep.report.summary import render_sweep
@@ -104,7 +104,7 @@ def test_the_lines_of_a_trial_name_its_key_or_have_its_time(tmp_path):
         "00:00:09.5 stopping",
     ]
     (tmp_path / "node.log").write_text("\n".join(lines))
-    trials = [Trial(operation=Call("order", f"order-70000{number}")) for number in (1, 2)]
+    trials = [Trial(operation=TrialCall("order", f"order-70000{number}")) for number in (1, 2)]
     record = TrialRecord(began=5 * 10**9, ended=6 * 10**9)
     assert lines_of_trial(tmp_path / "node.log", 0.0, trials[1], record, trials) == lines[2:5]
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.faults.trials import Call, MessageFault, MessagePoint, Trial
+from splitbrain.faults.trials import MessageFault, MessagePoint, Trial, TrialCall
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.sweep.declared import read_declared
 from splitbrain.sweep.trials.idle import Polling
@@ -36,7 +36,7 @@ class Wire:
 
     def trial(self, number, *faults):
         record = TrialRecord(began=0)
-        self.traffic.prepare(number, Trial(operation=Call("submit", value=f"job-70000{number}")))
+        self.traffic.prepare(number, Trial(operation=TrialCall("submit", value=f"job-70000{number}")))
         self.traffic.begin(record, faults)
         return record
 

@@ -5,7 +5,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from splitbrain.systems.json_text import encode
-from splitbrain.systems.runtime.log import DiskError, Log, Outcome, cut, materialise, record_line, recover
+from splitbrain.systems.runtime.log import (
+    DiskError,
+    Log,
+    PowerCutOutcome,
+    cut,
+    materialise,
+    record_line,
+    recover,
+)
 
 SYNCED = ["s1", {"s": 2}]
 UNSYNCED = [{"type": "write", "key": "x", "value": number} for number in range(5)]
@@ -55,13 +63,13 @@ def test_a_cut_after_a_cut_changes_nothing(tmp_path):
     write(tmp_path)
     cut(tmp_path, 1)
     before = (tmp_path / "log").read_bytes()
-    assert cut(tmp_path, 2) == Outcome(0, 0, torn=False)
+    assert cut(tmp_path, 2) == PowerCutOutcome(0, 0, torn=False)
     assert (tmp_path / "log").read_bytes() == before
 
 
 def test_a_directory_in_which_no_node_lived_has_nothing_to_lose(tmp_path):
     assert materialise(tmp_path) == 0
-    assert cut(tmp_path, 1) == Outcome(0, 0, torn=False)
+    assert cut(tmp_path, 1) == PowerCutOutcome(0, 0, torn=False)
 
 
 @pytest.mark.parametrize("tear", [None, True, False])

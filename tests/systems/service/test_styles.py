@@ -18,7 +18,7 @@ from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate
-from splitbrain.spec.run_spec import Operation
+from splitbrain.spec.run_spec import ScriptedOperation
 from splitbrain.systems.contract import SECOND
 from splitbrain.testing import simulate as search
 
@@ -74,7 +74,7 @@ def test_the_examples_stale_reads_are_found():
 def test_a_stale_read_on_a_lossy_network_shrinks_to_one_partition_and_no_preemption(kind):
     space = open_space(f"{STYLES}:Gossip", (), Limits("3"))
     script = [
-        Operation(at * SECOND, at % 2, "read" if at % 2 else "write", "k", None if at % 2 else at)
+        ScriptedOperation(at * SECOND, at % 2, "read" if at % 2 else "write", "k", None if at % 2 else at)
         for at in range(8)
     ]
     case = replace(

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .greedy import Greedy
     from .tables import Tables
 
-__all__ = ["Run", "core_of", "decide", "prepare"]
+__all__ = ["CompiledWalk", "core_of", "decide", "prepare"]
 SLICE_STEPS = 100_000
 """Steps between two budget checks: a millisecond, or a tenth of a second uncompiled."""
 _CONFIGURATIONS = 4 * memory.ROOM
@@ -34,7 +34,9 @@ _STEPS = 1 << 11
 """Initial capacities; they grow on demand."""
 
 
-def prepare(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Run | Undecided:
+def prepare(
+    calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget
+) -> CompiledWalk | Undecided:
     """Lay out one key for the compiled search, or report why it doesn't fit.
 
     Raises:
@@ -46,7 +48,7 @@ def prepare(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budg
         return Undecided(f"{exceeded} was reached while the model's transitions were computed")
     if tables is None:
         return Undecided("the model reaches too many states for the compiled search")
-    return Run(calls, tables)
+    return CompiledWalk(calls, tables)
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
@@ -63,7 +65,7 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
     return outcome
 
 
-class Run:
+class CompiledWalk:
     """One walk of the compiled search and its memory: the core, and three growing columns."""
 
     def __init__(self, calls: Calls, tables: Tables) -> None:

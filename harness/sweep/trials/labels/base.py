@@ -25,7 +25,7 @@ class UnreadableError(ValueError):
     """The bytes are not of this protocol. The message is stored, so it must not quote them."""
 
 
-class Request(NamedTuple):
+class LabelledRequest(NamedTuple):
     """A request. Its `label` is the same whenever the same line of a program sends it."""
 
     label: str
@@ -47,7 +47,7 @@ class Request(NamedTuple):
 
 ANYTHING = "*"
 UNKNOWN_PROTOCOL = "an unknown protocol"
-SET_UP = Request("", may_write=False, sets_up=True)
+SET_UP = LabelledRequest("", may_write=False, sets_up=True)
 
 
 class Reply(NamedTuple):
@@ -79,7 +79,7 @@ class Protocol(ABC):
         """Return whether a client that begins with these bytes, eight or more, speaks this protocol."""
 
     @abstractmethod
-    def requests(self, data: bytes) -> list[Request]:
+    def requests(self, data: bytes) -> list[LabelledRequest]:
         """Take the client's next bytes, and return the requests that they complete.
 
         Raises:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections import deque
 
-from .base import SET_UP, UNKNOWN_PROTOCOL, Protocol, Reply, Request, UnreadableError
+from .base import SET_UP, UNKNOWN_PROTOCOL, LabelledRequest, Protocol, Reply, UnreadableError
 from .http1 import Http1
 from .postgresql import PostgreSQL
 from .redis import Redis
@@ -29,8 +29,8 @@ class ConnectionReader:
         """What the connection speaks, if it can't be read: "TLS", for example."""
         self._protocol: Protocol | None = None
         self._start = b""
-        self._unanswered: deque[list[Request]] = deque()
-        self._queued: list[Request] = []
+        self._unanswered: deque[list[LabelledRequest]] = deque()
+        self._queued: list[LabelledRequest] = []
         self._replies: list[Reply] = []
         """Those to the first pieces of `_unanswered`."""
 
@@ -49,7 +49,7 @@ class ConnectionReader:
         """How many of the client's bytes wait for the rest of their request."""
         return self._protocol.unfinished_bytes if self._protocol else len(self._start)
 
-    def request(self, data: bytes) -> Request | None:
+    def request(self, data: bytes) -> LabelledRequest | None:
         """Take the client's next bytes, and return the request that they complete."""
         if self.unreadable:
             return None
@@ -61,7 +61,7 @@ class ConnectionReader:
         if not requests:
             return None
         self._unanswered.append(requests)
-        carried_out: list[Request] = []
+        carried_out: list[LabelledRequest] = []
         for request in requests:
             self._queued.append(request)
             if not request.is_queued:
@@ -87,7 +87,7 @@ class ConnectionReader:
             del self._replies[: len(requests)]
         return answered
 
-    def _read(self, data: bytes) -> list[Request]:
+    def _read(self, data: bytes) -> list[LabelledRequest]:
         if self._protocol is None:
             self._start += data
             if len(self._start) < RECOGNISED_BYTES:
@@ -97,11 +97,11 @@ class ConnectionReader:
         return self._protocol.requests(data)
 
 
-def _one_request(together: list[Request]) -> Request:
+def _one_request(together: list[LabelledRequest]) -> LabelledRequest:
     requests = [request for request in together if not request.sets_up]
     if not requests:
         return SET_UP
-    return Request(
+    return LabelledRequest(
         label=_presentable("; ".join(dict.fromkeys(request.label for request in requests))),
         touches=frozenset().union(*(request.touches for request in requests)),
         continues=requests[0].continues,
@@ -111,7 +111,7 @@ def _one_request(together: list[Request]) -> Request:
     )
 
 
-def _one_reply(requests: list[Request], replies: list[Reply]) -> Reply:
+def _one_reply(requests: list[LabelledRequest], replies: list[Reply]) -> Reply:
     pairs = [
         (request, reply)
         for request, reply in zip(requests, replies, strict=True)

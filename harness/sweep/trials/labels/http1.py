@@ -15,7 +15,7 @@ from http import HTTPStatus
 
 import h11
 
-from .base import ANYTHING, Protocol, Reply, Request, UnreadableError, without_values
+from .base import ANYTHING, LabelledRequest, Protocol, Reply, UnreadableError, without_values
 from .shapes import MAX_BYTES
 
 SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS")
@@ -77,8 +77,8 @@ class Http1(Protocol):
     def unfinished_bytes(self) -> int:
         return len(self._request_parser.trailing_data[0])
 
-    def requests(self, data: bytes) -> list[Request]:
-        requests: list[Request] = []
+    def requests(self, data: bytes) -> list[LabelledRequest]:
+        requests: list[LabelledRequest] = []
         self._request_parser.receive_data(data)
         while (event := _next_event(self._request_parser)) is not h11.NEED_DATA:
             if isinstance(event, h11.Request):
@@ -157,9 +157,9 @@ def _upgraded_to(response: object) -> str:
     return "a protocol that HTTP/1 was upgraded to"
 
 
-def _request(head: h11.Request) -> Request:
+def _request(head: h11.Request) -> LabelledRequest:
     path = _AUTHORITY.sub(b"", head.target.partition(b"?")[0])
-    return Request(
+    return LabelledRequest(
         f"{head.method.decode()} {without_values(path)}",
         frozenset({ANYTHING}),
         may_write=head.method not in SAFE_METHODS,

@@ -18,7 +18,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from .base import ANYTHING, MAX_REQUEST_BYTES, SET_UP, Protocol, Reply, Request, UnreadableError
+from .base import ANYTHING, MAX_REQUEST_BYTES, SET_UP, LabelledRequest, Protocol, Reply, UnreadableError
 from .sql import label_of, may_write, tables_of
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ _ROLLBACK = re.compile(r"(?:ROLLBACK|ABORT)(?: WORK| TRANSACTION)?", re.IGNORECA
 _PARAMETER = re.compile(rb"\$\d+")
 _NOT_TEXT = re.compile(rb"[^ -~]")
 
-UNKNOWN_STATEMENT = Request("EXECUTE ?", frozenset({ANYTHING}))
+UNKNOWN_STATEMENT = LabelledRequest("EXECUTE ?", frozenset({ANYTHING}))
 
 
 @dataclass(eq=False)
@@ -60,7 +60,7 @@ class _Awaited:
     """A message of the client that the server has to answer. `request` is None for an Execute's own Sync."""
 
     kind: bytes
-    request: Request | None
+    request: LabelledRequest | None
     summary: str = ""
     has_data: bool = False
     rows: list[bytes] = field(default_factory=list)
@@ -81,8 +81,8 @@ class PostgreSQL(Protocol):
         self._has_started = self._is_replicating = False
         self._single_bytes = 0
         """The server answers each request for encryption with one byte."""
-        self._statements: dict[bytes, Request] = {}
-        self._portals: dict[bytes, Request] = {}
+        self._statements: dict[bytes, LabelledRequest] = {}
+        self._portals: dict[bytes, LabelledRequest] = {}
         self._awaited: deque[_Awaited] = deque()
         self._complete: list[_Awaited] = []
         """The Executes that wait only for their Sync."""
@@ -102,7 +102,7 @@ class PostgreSQL(Protocol):
 
     # The client's side
 
-    def requests(self, data: bytes) -> list[Request]:
+    def requests(self, data: bytes) -> list[LabelledRequest]:
         self._from_client += data
         awaited = self._take_startup()
         for kind, body in _take_messages(self._from_client) if self._has_started else ():
@@ -135,7 +135,7 @@ class PostgreSQL(Protocol):
         if kind == EXECUTE:
             return self._run(EXECUTE, self._portals.get(name, UNKNOWN_STATEMENT))
         if kind == FUNCTION_CALL:  # as for large objects
-            return self._run(QUERY, Request("FUNCTION CALL", frozenset({ANYTHING})))
+            return self._run(QUERY, LabelledRequest("FUNCTION CALL", frozenset({ANYTHING})))
         if kind == SYNC:
             has_waited = all(awaited.kind != EXECUTE for awaited in self._awaited)
             return self._sync(is_separate=self._flushed and has_waited)
@@ -163,7 +163,7 @@ class PostgreSQL(Protocol):
                 self._awaited.pop()
                 self._unsynced, self._flushed = True, False
 
-    def _run(self, kind: bytes, request: Request) -> _Awaited:
+    def _run(self, kind: bytes, request: LabelledRequest) -> _Awaited:
         awaited = _Awaited(kind, request)
         continues, writes = self._is_in_transaction or self._unsynced, request.may_write
         if writes:
@@ -183,7 +183,7 @@ class PostgreSQL(Protocol):
         if follows_execute and not is_separate:
             return _Awaited(SYNC, None)
         if follows_execute and not self._is_in_transaction:
-            return _Awaited(SYNC, Request("SYNC", continues=True, may_write=bool(self._writes)))
+            return _Awaited(SYNC, LabelledRequest("SYNC", continues=True, may_write=bool(self._writes)))
         return _Awaited(SYNC, SET_UP)
 
     # The server's side
@@ -238,11 +238,13 @@ class PostgreSQL(Protocol):
         return answered
 
 
-def _statement(text: bytes) -> Request:
+def _statement(text: bytes) -> LabelledRequest:
     label = label_of(text.decode(errors="replace"))
     if not label:  # pools check a connection with an empty statement
         return SET_UP
-    return Request(label, tables_of(label), may_write=may_write(label), values=_PARAMETER.sub(b"", text))
+    return LabelledRequest(
+        label, tables_of(label), may_write=may_write(label), values=_PARAMETER.sub(b"", text)
+    )
 
 
 def _fields(data: bytes) -> bytes:

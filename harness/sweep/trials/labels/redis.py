@@ -11,9 +11,9 @@ from .base import (
     ANYTHING,
     NAMES_WITH_DIGITS,
     SET_UP,
+    LabelledRequest,
     Protocol,
     Reply,
-    Request,
     UnreadableError,
     without_values,
 )
@@ -82,12 +82,12 @@ class Redis(Protocol):
     def unfinished_bytes(self) -> int:
         return self._commands.unfinished_bytes
 
-    def requests(self, data: bytes) -> list[Request]:
+    def requests(self, data: bytes) -> list[LabelledRequest]:
         if self._is_stream:
             return []
         return [self._take(value) for value in self._commands.read(data)]
 
-    def _take(self, value: Value) -> Request:
+    def _take(self, value: Value) -> LabelledRequest:
         if value.kind != ARRAY or not value.strings or not _COMMAND.fullmatch(value.strings[0]):
             raise UnreadableError(MALFORMED)
         command, arguments = value.strings[0].decode().upper(), value.strings[1:]
@@ -149,9 +149,9 @@ def _reply(command: str, arguments: list[bytes], value: Value) -> Reply:
     )
 
 
-def _request(command: str, arguments: list[bytes]) -> Request:
+def _request(command: str, arguments: list[bytes]) -> LabelledRequest:
     if not arguments:
-        return Request(command)
+        return LabelledRequest(command)
     if command.startswith(SCRIPTS):
         return _script(command, arguments)
     key = _pattern_of(arguments[0])
@@ -162,7 +162,7 @@ def _request(command: str, arguments: list[bytes]) -> Request:
         touches = set(map(_pattern_of, arguments))
     else:
         touches = {key}
-    return Request(f"{command} {key}", frozenset(touches), lease=_lease(command, arguments))
+    return LabelledRequest(f"{command} {key}", frozenset(touches), lease=_lease(command, arguments))
 
 
 def _pattern_of(key: bytes) -> str:
@@ -173,7 +173,7 @@ def _pattern_of(key: bytes) -> str:
     return pattern
 
 
-def _script(command: str, arguments: list[bytes]) -> Request:
+def _script(command: str, arguments: list[bytes]) -> LabelledRequest:
     """Name a script by its digest, as the server does: its text may have values in it."""
     script, *rest = arguments
     digest = script.decode("latin-1").lower()
@@ -183,7 +183,7 @@ def _script(command: str, arguments: list[bytes]) -> Request:
     if rest and re.fullmatch(rb"\d{1,9}", rest[0]):
         keys = [_pattern_of(key) for key in rest[1 : 1 + int(rest[0])]]
     label = " ".join([command, digest[:DIGEST_CHARACTERS], *keys[:1]])
-    return Request(label, frozenset(keys or [ANYTHING]))
+    return LabelledRequest(label, frozenset(keys or [ANYTHING]))
 
 
 def _lease(command: str, arguments: list[bytes]) -> float:
