@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 class SetLinks:
     """Apply a policy to each directed link (source, destination), under the name of a fault.
 
-    Policies of several faults on one link add up; those of one fault replace each other.
+    A policy says what happens to the link's messages, such as a cut or a delay. If two faults have one on the
+    same link, both apply. A fault's new policy replaces its earlier one.
     """
 
     fault: str

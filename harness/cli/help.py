@@ -70,7 +70,7 @@ MAIN_VERBS = ("run", "explore", "init", "check", "report", "shrink", "replay", "
 _OF_A_CHECK = "--model --consistency --initial --format --map --time-limit"
 MAIN_OPTIONS = {
     "run": "--faults --workload --time-limit --rate --concurrency --nodes --on --host --seed --setting "
-    "--plan --runs --verbose",
+    "--plan --runs --consistency --verbose",
     "explore": "--time-limit --runs --faults --workload --nodes --on --host --setting --seed --keep-going "
     "--sweep",
     "check": f"{_OF_A_CHECK} --show-reading --html --verbose --json",

@@ -151,7 +151,7 @@ class Progress:
     def __call__(self, name: str, size: Size, runs: int) -> None:
         """Say how small the case is by now, each time that it got smaller."""
         text = f"{size}, {plural(size.nodes, 'node')}"
-        self._say(f"{text}  ({name}, run {runs})", text)
+        self._say(f"{text}  (try {runs}, now working on: {name})", text)
 
     def searching(self, runs: int, kinds: Mapping[str, int]) -> None:
         """Say how many runs there were, every hundred."""

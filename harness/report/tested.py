@@ -19,8 +19,8 @@ EXAMPLES_OF_VALUES = 2
 
 
 def exposure_in_words(exposure: Mapping[str, int]) -> str:
-    """Say how many operations met a fault, in a sentence that follows their number."""
-    met = f"{exposure['met_a_fault']:,} of them met a fault."
+    """Say how many operations ran during a fault, and whether few writes came in time for one."""
+    met = f"{plural(exposure['met_a_fault'], 'operation')} ran during a fault."
     exposed, writes = exposure["writes_before_faults_ended"], exposure["writes"]
     if exposed >= FEW_WRITES * writes:
         return met

@@ -82,9 +82,12 @@ def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
     for other in {each.get("reason") for each in others} - {first.get("reason"), None}:
         reason = reason.replace(f" {other}", "")
     names = [str(each["checker"]) for each in others if each.get("valid") is True]
-    if not names:
-        return {**verdict, "reason": reason}
-    return {**verdict, "reason": f"{reason} The {listed(names)} check{'s' * (len(names) > 1)} passed too."}
+    if "crash" in names:
+        names.remove("crash")
+        reason += " No node crashed by itself."
+    if names:
+        reason += f" The {listed(names)} check{'s' * (len(names) > 1)} passed too."
+    return {**verdict, "reason": reason}
 
 
 def with_witness(
@@ -213,9 +216,9 @@ def _other_violations(violations: Sequence[Mapping[str, Any]], width: int) -> li
     for kind in list(kinds)[1 : 1 + MAX_OTHER_KINDS]:
         summary = next(str(each.get("summary")) for each in violations if str(each.get("kind")) == kind)
         lines += wrap(f"Also: {summary}", width, rest=GAP)
-    others = _counted(Counter(str(each.get("kind")) for each in violations[1:]))
-    witnesses = "1 more witness" if len(violations) == 2 else f"{len(violations) - 1:,} more witnesses"
-    return [*lines, *wrap(f"--verbose lists {witnesses} ({others}).", width)]
+    others = Counter(str(each.get("kind")) for each in violations[1:])
+    which = " of this kind" if len(kinds) == 1 else f" ({_counted(others)})"
+    return [*lines, *wrap(f"--verbose shows {plural(others.total(), 'more violation')}{which}.", width)]
 
 
 def _counted(counts: Mapping[str, int]) -> str:

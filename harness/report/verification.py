@@ -35,5 +35,5 @@ def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], ru
         [render_verification(replace(each, reason=f"{name}: {each.reason}"), run)]
         for name, each in found.items()
     ]
-    rest = f"These checks write no certificate, so their results were not verified: {', '.join(unproved)}."
+    rest = " ".join(f"The {name} check writes no certificate, so it was not verified." for name in unproved)
     return joined([*answers, wrap(rest, terminal_width()) if unproved else []])

@@ -226,8 +226,8 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
 def _level(name: str) -> str:
     if name not in CONSISTENCY:
         raise UsageError(
-            f"There is no consistency level {name!r}{meant(name, CONSISTENCY)}; choose from "
-            f"{', '.join(CONSISTENCY)}."
+            f"A run can't be checked for the consistency level {name!r}{meant(name, CONSISTENCY)}; "
+            f"choose from {', '.join(CONSISTENCY)}."
         )
     return name
 

@@ -97,9 +97,9 @@ def maintenance(*, on: Literal["any", "leader"] = ..., role: str = ...) -> Calla
 def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> Any:
     """Make a method `name(self, db)` of an adapter a fault of that name, with `-` for `_`.
 
-    It is called with a new connection to the fault's target, or with `on="leader"` to the leader. It is
-    repeated while it raises or returns False. What it returns is kept as the fault's evidence. `role` is that
-    of the clients by default.
+    The method gets a new connection to the node that the fault hits, which with `on="leader"` is the leader.
+    It is called again as long as it raises or returns False. What it returns is kept as the fault's evidence.
+    `role` says which nodes may be hit. By default they are those that clients talk to.
 
     If it never succeeds, the run is UNKNOWN. In a fault plan, the parameter `every` calls it again after that
     many seconds.

@@ -48,8 +48,14 @@ def test_a_fault_without_an_effect_has_tested_nothing():
 @pytest.mark.parametrize(
     ("began", "said"),
     [
-        (1, "4 of them met a fault. Only 4 of 42 acknowledged writes came before the last fault ended."),
-        (19, "4 of them met a fault."),
+        (
+            1,
+            (
+                "4 operations ran during a fault. Only 4 of 42 acknowledged writes came before the last "
+                "fault ended."
+            ),
+        ),
+        (19, "4 operations ran during a fault."),
     ],
 )
 def test_a_pass_says_how_much_met_a_fault(began, said):

@@ -32,7 +32,7 @@ INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
 
 Also: n1 and n3 were both elected leader of term 4.
 Also: The process of n2 ended by itself (exit status 1).
---verbose lists 2 more witnesses (1 ES, 1 CRASH).
+--verbose shows 2 more violations (1 ES, 1 CRASH).
 Checked 12,345 operations, under 2 faults (1 partition, 1 kill).
 remark: torn last line dropped
 
@@ -85,7 +85,7 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
         "replay": "splitbrain replay store/kv/x",
     }
     assert render_verdict(verdict, width=80, colour=False) == (
-        "VALID  120 operations are linearizable. The crash check passed too.\n"
+        "VALID  120 operations are linearizable. No node crashed by itself.\n"
         "  Checked 120 operations, without faults. All 2 sanity checks passed.\n"
         "\n"
         "run:    store/kv/x\n"
