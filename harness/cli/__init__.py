@@ -14,8 +14,18 @@ import click
 
 from ..errors import meant
 from ..plugins.allowed_code import OPTION, allow
-from .help import HELP_ALL, LISTS, MAIN_VERBS, TASKS, TOPICS, VERBS, shows_all, write_section
-from .names import EARLIER_VERBS, JEPSEN_VERBS
+from .help import (
+    EARLIER_VERBS,
+    HELP_ALL,
+    JEPSEN_VERBS,
+    LISTS,
+    MAIN_VERBS,
+    TASKS,
+    TOPICS,
+    VERBS,
+    shows_all,
+    write_section,
+)
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem

@@ -22,9 +22,8 @@ from ..report.progress import LiveLine
 from ..search.generate.space import Limits, open_space
 from ..support.workers import cores
 from ..verdict import KINDS, exit_code
-from .help import OptionsByTopic
+from .help import OptionsByTopic, option
 from .lists import show
-from .names import option
 from .options import (
     FILE,
     POSITIVE,

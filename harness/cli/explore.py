@@ -34,8 +34,7 @@ from ..support.workers import cores
 from ..verdict import exit_code
 from .explore_real import explore_real, usual_backend
 from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
-from .help import OptionsByTopic
-from .names import option
+from .help import OptionsByTopic, option
 from .options import (
     BUDGET,
     JOBS,

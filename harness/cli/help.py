@@ -1,17 +1,20 @@
 """The layout of `--help`: subcommands by task, options by topic, and examples.
 
 The tables import no subcommand, which keeps `splitbrain --help` fast. An option that no topic names is listed
-under "Other options".
+under "Other options". Help shows one name for each concept. Earlier names and Jepsen's work too.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from copy import copy
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
+
+    from .options import F
 
 
 class Verb(NamedTuple):
@@ -189,6 +192,30 @@ TOPICS = {
         Topic("Output", "--results --html --store --verbose --json", "kv --matrix --html matrix.html"),
     ),
 }
+
+
+OF_A_RUN = {
+    "--promise": ("--property", "--promise"),
+    "--faults": ("--faults", "--nemesis"),
+    "--fault-interval": ("--fault-interval", "--nemesis-interval"),
+    "--host": ("--host", "--node"),
+}
+"""All names of some of the flags that `spec/options.py` declares. Stored commands have the declared one."""
+EARLIER_VERBS = {"promises": "properties"}
+JEPSEN_VERBS = {"test": "run", "test-all": "campaign", "analyze": "check"}
+"""These are only suggested, since their arguments differ from ours."""
+
+
+class _WithSynonyms(click.Option):
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        shown = copy(self)
+        shown.opts = self.opts[:1]
+        return click.Option.get_help_record(shown, ctx)
+
+
+def option(*declarations: str, **attributes: Any) -> Callable[[F], F]:
+    """Return an option as `click.option` does, whose help shows only the first of its flags."""
+    return click.option(*declarations, cls=_WithSynonyms, **attributes)
 
 
 def _print_all_help(context: click.Context, _parameter: click.Parameter, is_given: object) -> None:

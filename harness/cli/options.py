@@ -12,7 +12,7 @@ import click
 
 from .. import limits
 from ..support.terminal import write_commands
-from .names import option
+from .help import option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

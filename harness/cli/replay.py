@@ -33,8 +33,7 @@ from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run, without_latest
 from ..store.recognise import SQL_SCRIPT, is_sql_witness
 from ..support.server_settings import TRUE_TIME
-from .help import OptionsByTopic
-from .names import option
+from .help import OptionsByTopic, option
 from .options import (
     PATH,
     build_option,

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN, UsageError
-from .help import OptionsByTopic
-from .names import option
+from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
     completing,

@@ -9,7 +9,7 @@ import click
 
 from ..limits import Bounds
 from ..spec.options import OF_A_RUNNING_SYSTEM, OPTIONS, flag_of, with_settings
-from . import names
+from .help import OF_A_RUN, option
 from .options import PATH, all_of, completing, number_within
 
 if TYPE_CHECKING:
@@ -35,21 +35,21 @@ def fault_names(
 
 def run_flag(name: str, text: str = "") -> Callable[[F], F]:
     """Return the flag of an option. `text` is its help, where it means something else than for `run`."""
-    option, flag = OPTIONS[name], flag_of(name)
+    declared, flag = OPTIONS[name], flag_of(name)
     kind: Any = None
-    if isinstance(option.takes, Bounds):
-        kind = number_within(option.takes)
-    elif option.takes:
-        kind = click.Choice(option.takes)
-    return names.option(
-        *names.OF_A_RUN.get(flag, [flag]),
+    if isinstance(declared.takes, Bounds):
+        kind = number_within(declared.takes)
+    elif declared.takes:
+        kind = click.Choice(declared.takes)
+    return option(
+        *OF_A_RUN.get(flag, [flag]),
         name,
         type=kind,
-        metavar=option.metavar or None,
-        multiple=bool(option.repeated),
+        metavar=declared.metavar or None,
+        multiple=bool(declared.repeated),
         callback=fault_names if name == "faults" else None,
-        shell_complete=completing(option.names) if option.names else None,
-        help=f"{text or option.help}{' Repeatable.' if option.repeated else ''}",
+        shell_complete=completing(declared.names) if declared.names else None,
+        help=f"{text or declared.help}{' Repeatable.' if declared.repeated else ''}",
     )
 
 
@@ -68,9 +68,9 @@ def _flags(declared: list[str]) -> Callable[[Callable[..., int]], Callable[..., 
 
 all_run_flags = _flags(list(OPTIONS))
 build_options = _flags(
-    [name for name, option in OPTIONS.items() if option.is_setting and name not in OF_A_RUNNING_SYSTEM]
+    [name for name, each in OPTIONS.items() if each.is_setting and name not in OF_A_RUNNING_SYSTEM]
 )
 """The flags for the servers that splitbrain starts."""
-hosts_option = names.option(
+hosts_option = option(
     "--hosts", "--nodes-file", "listed", type=PATH, metavar="FILE", help="A file with one host per line."
 )

@@ -12,7 +12,7 @@ from ..support.terminal import overwrite_line
 from ..web.export import export
 from ..web.server import Server
 from ..web.site import Site
-from .names import option
+from .help import option
 from .options import emit, store_option
 from .runs import require_store
 

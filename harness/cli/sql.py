@@ -22,7 +22,7 @@ from ..sql.files import is_temporary
 from ..sql.leftovers import remove_leftovers
 from ..sql.survey import Column, Surveyor, expectations, level_named
 from ..sql.witnesses import Spec, read_witness, repeat, store_witness
-from .names import option
+from .help import option
 from .options import (
     COUNT,
     FILE,

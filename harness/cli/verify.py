@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN, VALID
-from .names import option
+from .help import option
 from .options import BUDGET, PATH, emit, json_option
 
 if TYPE_CHECKING:

@@ -45,6 +45,7 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
     claims["strikes_messages"] = bool(spec.plan.trials)
+    claims["reads_keys_back"] = bool(spec.mix)
     claims["has_dense_faults"] = bool(spec.plan.dense)
     claims["is_safety_only"] = bool(spec.plan.safety_only)
     claims["aimed_series"] = [

@@ -94,8 +94,7 @@ def test_the_first_violation_ends_the_runs_and_is_a_junit_failure(words):
 
 def test_a_run_checks_the_level_that_it_is_given_in_place_of_the_systems(capsys):
     assert (
-        main(["run", *KV, "--workload=read-write", "--faults=none", "--consistency=sequential", "--json"])
-        == 0
+        main(["run", *KV, "--workload=register", "--faults=none", "--consistency=sequential", "--json"]) == 0
     )
     verdict = json.loads(capsys.readouterr().out)
     assert [check["checker"] for check in verdict["checks"]] == ["sequential", "crash"]

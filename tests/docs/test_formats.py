@@ -8,7 +8,7 @@ from msgspec.structs import fields
 
 from splitbrain.campaign import plan as campaigns
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
-from splitbrain.verdict import Verdict
+from splitbrain.verdict import Aside, Verdict
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGE = (DOCS / "reference" / "formats.md").read_text()
@@ -35,7 +35,9 @@ def test_every_field_on_the_page_exists(heading, kind):
 
 
 def test_every_field_of_a_verdict_on_the_page_exists():
-    verdict = Verdict(valid=True, reason="", file="a", run="b", trace="c", error="d", context={})
+    verdict = Verdict(
+        valid=True, reason="", file="a", run="b", trace="c", error="d", context={}, remarks=[Aside("e")]
+    )
     assert set() < named("## A verdict") <= verdict.to_json().keys()
 
 

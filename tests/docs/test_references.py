@@ -2,7 +2,10 @@
 
 import importlib
 import inspect
+import json
 import pkgutil
+import subprocess
+import sys
 
 import pytest
 import update
@@ -39,4 +42,7 @@ def test_dir_shows_the_public_names(name):
 @pytest.mark.parametrize("folder", update.GENERATED, ids=lambda path: path.name)
 def test_a_reference_is_up_to_date(folder):
     stored = {page.name: page.read_text(encoding="utf-8") for page in folder.iterdir()}
-    assert update.GENERATED[folder].pages() == stored, "run: make docs PAGES=docs/reference"
+    # In a new process, since click keeps the help option of whichever context a command was first used in.
+    program = f"import json, {(name := update.GENERATED[folder].__name__)}; print(json.dumps({name}.pages()))"
+    generated = subprocess.check_output([sys.executable, "-c", program], cwd=update.DOCS)
+    assert json.loads(generated) == stored, "run: make docs PAGES=docs/reference"

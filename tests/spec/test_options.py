@@ -7,8 +7,7 @@ import click
 import pytest
 
 from splitbrain.campaign.plan import NUMBERS, read_plan
-from splitbrain.cli.help import TOPICS
-from splitbrain.cli.names import OF_A_RUN
+from splitbrain.cli.help import OF_A_RUN, TOPICS
 from splitbrain.cli.run import find_hosts, run
 from splitbrain.errors import UsageError
 from splitbrain.spec.keywords import run_options
@@ -66,7 +65,7 @@ def test_keywords_survive_the_command_line():
 
 
 def test_the_words_of_a_run_keep_the_order_that_stored_baselines_have():
-    later = dict.fromkeys(("fault_interval", "require", "workload_options"))
+    later = dict.fromkeys(("fault_interval", "require", "workload_options", "consistency"))
     assert " ".join(run_words(run_options("kv", EVERY | later))) == (
         "run kv --on ssh --workload kv --faults kill,pause --plan plan.json --nodes 3 --time-limit 2.5 "
         "--rate 0.0 --concurrency 4 --operation-timeout 3.0 --seed 0 --bug a --promise b --promise c "

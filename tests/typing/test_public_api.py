@@ -29,7 +29,8 @@ def test_strict_mypy_accepts_correct_usage_and_finds_each_mistake(tmp_path):
 def test_run_takes_every_option_of_the_command():
     options = {each.name for each in command.get_command(click.Context(command), "run").params}
     taken = {*RunKeywords.__annotations__, *inspect.signature(splitbrain.run).parameters}
-    assert options - taken == {"listed", "verbose", "json_output"}  # a file of `hosts`, and how it prints
+    # The others name a file of `hosts`, say how the command prints, repeat it, or wait at a terminal.
+    assert options - taken == {"listed", "verbose", "json_output", "junit", "runs", "leave_running"}
     assert {"hosts", "allow"} <= taken
     assert CHOICES.keys() <= CheckKeywords.__annotations__.keys()
 

@@ -62,6 +62,8 @@ class Facts:
     """Nodes that have to answer a final read, whatever they did before."""
     strikes_messages: bool = False
     """Whether each fault was aimed at a message of its node, which shows that the node was at work."""
+    reads_keys_back: bool = True
+    """Whether it ends by reading all keys at once. Runs from before 0.8.0 are judged as if they didn't."""
     has_dense_faults: bool = False
     """Whether the plan is `dense`, so that not each of its faults has to show its effect."""
     is_safety_only: bool = False

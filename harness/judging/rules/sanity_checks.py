@@ -50,7 +50,7 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
     is_dense = facts.has_dense_faults
     return [
         _completed(facts, functions),
-        _overlapped(facts.attempts.all),
+        _overlapped(facts.attempts.all, but_last_reads=facts.reads_keys_back),
         _moved(notes, facts.system),
         _some_took_effect(facts) if is_dense else _took_effect(facts),
         _ended(facts.faults),
@@ -88,12 +88,12 @@ def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
     return any(not attempt.served for span in calm_spans(facts) for attempt in track.within(*span))
 
 
-def _overlapped(attempts: Track) -> Gate:
+def _overlapped(attempts: Track, *, but_last_reads: bool) -> Gate:
     """Count the operations that were invoked before an earlier, completed one had returned.
 
-    The reads after the last change don't count: a run reads all keys back at once, however idle it was.
+    `but_last_reads` leaves out the reads after the last change, which overlap however idle the run was.
     """
-    changes = [attempt.ended for attempt in attempts if attempt.kind not in READS]
+    changes = [attempt.ended for attempt in attempts if but_last_reads and attempt.kind not in READS]
     overlapping, latest, last_change = 0, -1, max(changes, default=FOREVER)
     for attempt in attempts:
         overlapping += attempt.position < latest and attempt.invoked <= last_change
