@@ -94,6 +94,7 @@ def test_assert_consistent_takes_a_level():
         assert_consistent(WRITE_SKEW, "serializable")
 
 
+@pytest.mark.slow
 def test_run_returns_the_verdict_that_the_command_prints(tmp_path, capsys):
     flags = ["--on", "sim", "--seed", "3", "--time-limit", "2", "--rate", "40", "--faults", "none", "--json"]
     code = main(["run", "kv", *flags, "--store", str(tmp_path)])

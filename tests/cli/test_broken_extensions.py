@@ -300,12 +300,14 @@ def test_a_model_that_is_none_or_raises_is_one_sentence(model, told, splitbrain,
 
 @pytest.mark.cluster
 class TestDuringARun:
+    @pytest.mark.slow
     def test_a_generator_that_raises_later_ends_the_run_with_a_sentence(self, splitbrain, mine):
         ended = splitbrain("run", "kv", "--workload", f"{mine}:RaisesLater", "--faults", "none")
         assert ended.code == 70
         assert "LookupError: no such thing" in ended.err
         assert "Traceback" not in ended.err
 
+    @pytest.mark.slow
     def test_a_client_that_raises_leaves_its_operations_in_doubt(self, splitbrain, mine):
         system = mine.with_name("nodes.py")
         ended = splitbrain("run", f"{system}:Stumbling", "--faults", "none", "--time-limit", 0.5)

@@ -55,6 +55,7 @@ def test_a_run_that_broke_nothing_is_named(splitbrain):
     assert f"{run}: it violates no property" in ended.err
 
 
+@pytest.mark.slow
 def test_a_replay_file_is_explained_with_its_story_and_its_lines(splitbrain):
     ended = splitbrain("explain", LOST_WRITE, json_output=False)
     assert ended.code == 1

@@ -190,6 +190,7 @@ def test_the_built_in_workloads_are_listed(typed):
     assert {"kv", "register"} <= {row["name"] for row in typed(LISTED).verdict["workloads"]}
 
 
+@pytest.mark.slow
 def test_a_bug_without_a_plan_asks_for_one(splitbrain, examples):
     ended = splitbrain("run", f"{examples}/counter.py:Counters", "--bug", "forgetful")
     assert ended.code == 64

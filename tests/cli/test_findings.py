@@ -61,6 +61,7 @@ def test_what_people_say_is_shown_and_a_smaller_replay_takes_the_place_of_the_fi
         (("split", "lin", "kv/half"), "neither a run that shows"),
     ],
 )
+@pytest.mark.slow
 def test_a_mistake_is_told_in_a_sentence(found, splitbrain, words, told):
     ended = splitbrain("findings", *words, "--store", found, json_output=False)
     assert ended.code == 64

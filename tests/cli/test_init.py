@@ -43,6 +43,7 @@ def test_the_starters_server_loses_writes_in_a_power_cut_once_it_stops_syncing(s
     assert "LIN" in splitbrain(*command, cwd=tmp_path).kinds
 
 
+@pytest.mark.slow
 def test_both_kinds_share_the_server_and_nothing_is_overwritten(splitbrain, tmp_path):
     assert suggested(init(splitbrain, tmp_path)) == ["run", "./mydb.py:Mydb"]
     assert suggested(init(splitbrain, tmp_path, "mydb.toml")) == ["run", "./mydb.toml"]
@@ -66,6 +67,7 @@ def copied(splitbrain, folder, system):
     return [shlex.split(line)[1:] for line in ended.out.splitlines()[-2:]]
 
 
+@pytest.mark.slow
 def test_a_copy_of_a_reference_system_runs_its_own_code(splitbrain, tmp_path):
     run, _ = copied(splitbrain, tmp_path, "kv")
     options = ["--time-limit", 4, "--rate", 40, "--seed", 1, "--faults", "kill"]

@@ -32,6 +32,7 @@ def test_a_bug_that_survives_is_no_success(splitbrain, tmp_path):
     assert ended.verdict["bugs"][0]["worst"] == "survived"
 
 
+@pytest.mark.slow
 def test_options_of_a_matrix_are_refused_without_one(splitbrain):
     ended = splitbrain("bugs", "kv", "--tries", 3)
     assert ended.code == 64

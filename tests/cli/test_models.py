@@ -20,6 +20,7 @@ def written(tmp_path):
     return write
 
 
+@pytest.mark.slow
 def test_every_data_type_is_guessed_decided_and_verified(splitbrain, written, tmp_path):
     proof = tmp_path / "proof.json"
     history = written(("push", 1, 1), ("push", 2, 2), ("pop", None, 1))
@@ -53,6 +54,7 @@ def test_an_initial_state_that_is_none_is_refused(splitbrain, written):
     assert "fifo-queue can't begin with 7" in ended.err
 
 
+@pytest.mark.slow
 def test_a_model_whose_calls_have_a_choice_names_the_write_that_was_lost(splitbrain, written, tmp_path):
     proof = tmp_path / "proof.json"
     history = written(

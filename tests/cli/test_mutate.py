@@ -76,6 +76,7 @@ def test_a_system_that_serves_no_read_unchanged_is_refused(splitbrain, tmp_path)
     assert (ended.code, "No read succeeded" in " ".join(ended.err.split())) == (64, True), ended.err
 
 
+@pytest.mark.slow
 def test_a_filter_that_matches_nothing_is_refused(mutate):
     ended = mutate("--only", "election", json_output=False)
     assert ended.code == 64

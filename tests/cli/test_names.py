@@ -78,6 +78,7 @@ def test_a_likely_mistake_gets_the_right_advice(words, said, capsys):
     assert said in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_runs_take_the_next_seeds_and_are_each_a_junit_case(capsys):
     assert main(["run", *KV, "--faults=none", "--runs=2", "--junit=out.xml", "--json"]) == 0
     runs = [json.loads(line)["run"] for line in capsys.readouterr().out.splitlines()]
@@ -86,6 +87,7 @@ def test_runs_take_the_next_seeds_and_are_each_a_junit_case(capsys):
 
 
 @pytest.mark.parametrize("words", [("run", *KV), ("explore", "kv", "--jobs=1")], ids=["run", "explore"])
+@pytest.mark.slow
 def test_the_first_violation_ends_the_runs_and_is_a_junit_failure(words):
     assert main([*words, "--bug=dies-of-garbage", "--runs=40", "--junit=out.xml"]) == 1
     suite = ET.parse("out.xml").getroot()

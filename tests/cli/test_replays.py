@@ -77,6 +77,7 @@ def test_another_bug_can_be_seeded_into_a_replay(splitbrain, replay_file):
     assert ended.verdict["trace"]["recorded"] is False
 
 
+@pytest.mark.slow
 def test_the_story_and_its_picture_come_with_a_replay(splitbrain, replay_file, tmp_path):
     picture = tmp_path / "story.svg"
     ended = splitbrain("replay", replay_file, "--story", "--svg", picture, json_output=False)
@@ -157,6 +158,7 @@ def test_what_does_not_fit_a_replay_file_is_refused(refused, replay_file, argume
     assert sentence in refused("replay", replay_file, *arguments)
 
 
+@pytest.mark.slow
 def test_its_own_system_is_not_another_one(splitbrain, replay_file):
     assert splitbrain("replay", replay_file, "--system", "kv").code == 1
 
@@ -191,6 +193,7 @@ def test_a_replay_that_breaks_nothing_cant_be_shrunk(refused, tmp_path):
     assert "nothing to shrink" in refused("shrink", path)
 
 
+@pytest.mark.slow
 def test_a_replay_of_ones_own_system_moves_with_its_folder(splitbrain, examples, tmp_path):
     """The reference in the file is relative: what was committed together is found together."""
     here, there = tmp_path / "here", tmp_path / "there"

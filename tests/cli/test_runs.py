@@ -92,6 +92,7 @@ def spec(ended):
     return json.loads((ended.run / "run.json").read_text())["spec"]
 
 
+@pytest.mark.slow
 def test_a_run_in_which_hardly_anything_happened_is_inconclusive_and_names_the_gate(splitbrain):
     ended = splitbrain("run", "kv", "--faults", "none", "--time-limit", 1, "--rate", "0.5", "--seed", 1)
     assert ended.code == 2

@@ -161,6 +161,7 @@ def test_every_kernel_of_the_package_is_compiled(tree):
     assert [each.__name__ for each in installed if not kernels.is_compiled(each)] == []
 
 
+@pytest.mark.slow
 def test_an_index_counts_from_the_end_if_negative_and_is_refused_outside_the_column(loops):
     pair = loops.Pair(array("q", [5, 6, 7]), 10)
     assert [both(loops.fetch, pair, place) - loops.LARGE for place in (0, 2, -1, -3)] == [15, 17, 17, 15]
@@ -168,6 +169,7 @@ def test_an_index_counts_from_the_end_if_negative_and_is_refused_outside_the_col
     assert both(loops.fetch, loops.Pair(array("q"), 0), 0) is IndexError
 
 
+@pytest.mark.slow
 def test_arithmetic_rounds_as_in_python_and_has_64_bits(loops):
     for one in (-7, -1, 0, 3, 31):
         for other in (-2, 0, 5):
@@ -175,6 +177,7 @@ def test_arithmetic_rounds_as_in_python_and_has_64_bits(loops):
     assert both(loops.arithmetic, -7, 2, b"\x01") == (-4, 1, 1 << 45, 1 << 40 | 1 << 35, False)
 
 
+@pytest.mark.slow
 def test_a_parallel_assignment_goes_from_left_to_right(loops):
     compiled, plain = array("q", [1, 2, 3]), array("q", [1, 2, 3])
     loops.swap(compiled)
@@ -183,6 +186,7 @@ def test_a_parallel_assignment_goes_from_left_to_right(loops):
     assert compiled == plain == array("q", [2, 2, 1])
 
 
+@pytest.mark.slow
 def test_a_kernel_makes_and_returns_columns_and_records(loops):
     changed = 10 + loops.LARGE
     expected = loops.Halves(loops.Pair(array("q", [changed, 7, 7]), 3), array("q", [changed, 7]))
@@ -193,6 +197,7 @@ def test_a_kernel_makes_and_returns_columns_and_records(loops):
         loops.halve(2**62, 1)
 
 
+@pytest.mark.slow
 def test_the_columns_of_a_kernel_are_freed_however_it_ends(loops):
     before = resident_megabytes()
     for _ in range(5):
@@ -202,6 +207,7 @@ def test_the_columns_of_a_kernel_are_freed_however_it_ends(loops):
     assert resident_megabytes() - before < 100  # all of them have 400 MB
 
 
+@pytest.mark.slow
 def test_a_kernel_that_runs_during_the_pause_of_another_leaves_its_columns_alone(loops):
     values = array("q", random.Random(1).randbytes(8 * 600_000))
     pauses = []
@@ -216,6 +222,7 @@ def test_a_kernel_that_runs_during_the_pause_of_another_leaves_its_columns_alone
     assert columns.picked(values, places) == array("q", sorted(values))
 
 
+@pytest.mark.slow
 def test_eight_bytes_are_read_up_to_the_end_of_a_text(loops):
     text = b"\x01\x02abcde\xffg"
     words = [both(loops.word, text, place) for place in (0, 7, -1, 9)]
@@ -223,11 +230,13 @@ def test_eight_bytes_are_read_up_to_the_end_of_a_text(loops):
 
 
 @pytest.mark.parametrize("wrong", [[1, 2], array("i", [1, 2]), array("d", [1, 2]), b"12345678", None])
+@pytest.mark.slow
 def test_what_is_not_a_column_is_refused(loops, wrong):
     with pytest.raises((TypeError, BufferError)):
         loops.swap(wrong)
 
 
+@pytest.mark.slow
 def test_a_check_stops_a_loop_that_never_ends(loops):
     turns = array("q", [0])
 
@@ -240,6 +249,7 @@ def test_a_check_stops_a_loop_that_never_ends(loops):
     assert 0 < turns[0] < 10_000_000
 
 
+@pytest.mark.slow
 def test_where_a_kernel_is_checked_does_not_depend_on_what_ran_before(loops):
     def checked_at():
         turns, seen = array("q", [0]), []
@@ -252,6 +262,7 @@ def test_where_a_kernel_is_checked_does_not_depend_on_what_ran_before(loops):
     assert checked_at() == first
 
 
+@pytest.mark.slow
 def test_a_signal_stops_a_loop_that_never_ends(loops):
     before = signal.signal(signal.SIGVTALRM, signal.default_int_handler)
     signal.setitimer(signal.ITIMER_VIRTUAL, 0.05)
@@ -272,6 +283,7 @@ def test_a_signal_stops_a_loop_that_never_ends(loops):
     ],
     ids=["constant", "part", "kernel", "elsewhere"],
 )
+@pytest.mark.slow
 def test_a_kernel_that_changed_after_the_build_runs_as_it_is_written(project, old, new, expected):
     (project / "splitbrain_sample" / "changed.py").write_text(SAMPLE.replace(old, new))
     code = (
@@ -288,6 +300,7 @@ def test_a_kernel_that_changed_after_the_build_runs_as_it_is_written(project, ol
     assert done.stderr.count(kernels.SLOWER) == expected.startswith("False")
 
 
+@pytest.mark.slow
 def test_a_build_is_not_repeated_and_succeeds_without_a_compiler(project):
     assert "-fwrapv" not in build(project)
     assert "the kernels stay uncompiled" in build(project, CC="/no/such/compiler")

@@ -80,6 +80,7 @@ def same(left, right):
 
 @QUICK
 @given(well_formed_lines())
+@pytest.mark.slow
 def test_a_history_survives_its_journal(lines):
     with tempfile.TemporaryDirectory() as folder:
         with Journal(Path(folder, "history.jsonl")) as journal:
@@ -104,6 +105,7 @@ def test_a_history_survives_edn(lines, wrapping):
 
 @QUICK
 @given(well_formed_lines())
+@pytest.mark.slow
 def test_every_operation_keeps_its_lines(lines):
     history = build_history(lines)
     for operation in history:
@@ -188,6 +190,7 @@ def test_random_bytes_never_cause_a_traceback(content, name, keyed, torn):
 
 @settings(QUICK, max_examples=200)
 @given(st.lists(st.sampled_from(TOKENS + SEEDS), max_size=12).map(b"".join), *OPTIONS)
+@pytest.mark.slow
 def test_random_tokens_never_cause_a_traceback(content, name, keyed, torn):
     answers(content, name, keyed, torn)
 

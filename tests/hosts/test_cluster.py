@@ -35,6 +35,7 @@ def wait_until_clean(folder: Path) -> None:
         assert time.monotonic() < deadline, f"still there: {left}"
 
 
+@pytest.mark.slow
 def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_come_back(
     deploy, here, folder, tmp_path
 ):

@@ -74,6 +74,7 @@ def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
     assert findings == [("LIN", "read"), ("LIN", "cas applied"), ("CRASH", "")]
 
 
+@pytest.mark.slow
 def test_the_store_lists_a_run_under_each_of_its_findings(tmp_path):
     main(["run", "kv", "--on=sim", "--faults=none", "--time-limit=1", "--store", str(tmp_path)])
     stored = tmp_path / "kv/latest/verdict.json"

@@ -222,6 +222,7 @@ def is_healthy(names, reach, members, system, *, certain):
 
 
 @pytest.mark.parametrize("certain", [True, False])
+@pytest.mark.slow
 def test_the_sets_that_serve_are_those_that_a_search_through_all_subsets_finds(certain):
     random = Random(7)
     outcomes = set()

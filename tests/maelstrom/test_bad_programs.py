@@ -81,6 +81,7 @@ def test_a_program_that_ends_in_mid_work_has_crashed(run, program):
     assert (crash["evidence"]["status"], crash["evidence"]["log"]) == ("exit status 1", "out of luck")
 
 
+@pytest.mark.slow
 def test_a_malformed_reply_and_an_unknown_destination_are_named(run, program):
     ended = run(
         program("for message, _ in messages(): send('n7', {'type': 'hi'}); reply(message, uid=1)"),

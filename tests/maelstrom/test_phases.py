@@ -44,6 +44,7 @@ def kinds(case):
     return assess(resolve(case), simulate(case, resolve(case))).kinds
 
 
+@pytest.mark.slow
 def test_the_final_polls_find_a_message_that_kafka_has_lost_also_when_the_operations_are_listed(program):
     case = case_of(program(LOSES_THE_LAST), "kafka")
     assert kinds(case) == ("unseen",)

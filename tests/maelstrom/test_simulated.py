@@ -108,6 +108,7 @@ def test_a_wrong_workload_is_undecided_and_no_violation(program, splitbrain, han
     assert why in ended.reason
 
 
+@pytest.mark.slow
 def test_faults_are_stretched_to_a_slow_programs_timers(program):
     slow = """
     import time

@@ -28,12 +28,14 @@ def without_unix(tmp_path):
     return run
 
 
+@pytest.mark.slow
 def test_a_history_is_checked_verified_and_explained(without_unix):
     without_unix(1, "check", "--model=register", HISTORY, "--certificate=proof.json")
     without_unix(0, "verify", "proof.json", HISTORY)
     without_unix(1, "explain", "--model=register", HISTORY, "--witness=witness.html")
 
 
+@pytest.mark.slow
 def test_a_stored_run_is_checked_and_reported(without_unix, tmp_path):
     assert (
         main(

@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 TESTS = """
 import os, signal, subprocess
 import conftest
@@ -39,6 +41,7 @@ def test_with_a_stall(conclusive):
 """
 
 
+@pytest.mark.slow
 def test_an_unknown_run_is_repeated_after_a_stall_or_a_missed_bug_and_not_otherwise(tmp_path):
     shutil.copy(Path(__file__).parents[1] / "conftest.py", tmp_path)
     (tmp_path / "test_them.py").write_text(TESTS)

@@ -191,6 +191,7 @@ def test_faults_go_round_all_roles_in_an_order_that_the_seed_decides(tmp_path):
 
 
 @pytest.mark.cluster
+@pytest.mark.slow
 def test_the_policy_on_failure_restarts_after_any_status_but_0(toys, tmp_path):
     body = """nodes = {"db": 1, "worker": ServerRole(restart="on-failure")}
 

@@ -35,6 +35,7 @@ def aimed(space, seeds=100):
     return [case for seed in range(seeds) if (case := draw(space, seed)).environment.network.adversary]
 
 
+@pytest.mark.slow
 def test_an_adversary_is_an_excuse_for_not_serving():
     cases = aimed(paxos())
     assert 45 < len(cases) < 75

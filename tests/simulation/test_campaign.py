@@ -29,6 +29,7 @@ def broken():
     return search_task("kv", ("ack-before-sync",), Limits(), sample=4)
 
 
+@pytest.mark.slow
 def test_a_campaign_runs_the_seeds_that_it_was_given(kv):
     met = []
     campaign = explore(kv, first=100, seeds=12, progress=lambda tally: met.append(tally.runs))

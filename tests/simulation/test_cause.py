@@ -94,6 +94,7 @@ def test_another_kind_of_violation_than_the_runs_is_refused():
         find_cause(LOST_WRITE, "ES", jobs=1)
 
 
+@pytest.mark.slow
 def test_a_deciding_step_names_its_node_and_its_handler():
     case = read_replay(Path(__file__).parents[1] / "replays" / "raft-forget-vote.json").case
     cause = find_cause(case, seconds=1e3, jobs=1)

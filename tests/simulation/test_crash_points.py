@@ -70,6 +70,7 @@ def test_a_seeded_bug_that_no_crash_shows_is_no_pass():
     assert (verdict["valid"], "was not found in" in verdict["reason"]) == ("unknown", True)
 
 
+@pytest.mark.slow
 def test_a_system_whose_runs_differ_elsewhere_is_not_searched():
     system = f"{Path(__file__).with_name('unfaithful.py')}:UnfaithfulSystem"
     search = crash_everywhere(scenario(open_space(system, ("clock",), Limits())))
@@ -78,6 +79,7 @@ def test_a_system_whose_runs_differ_elsewhere_is_not_searched():
     assert verdict_of_crashes(search, {})["valid"] == "unknown"
 
 
+@pytest.mark.slow
 def test_it_can_end_at_the_first_harm():
     search = crash_everywhere(small("ack-before-sync"), stop_at_first=True)
     assert len(search.harmful) == 1

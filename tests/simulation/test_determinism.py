@@ -72,6 +72,7 @@ def line_of(text):
     return found
 
 
+@pytest.mark.slow
 def test_a_node_that_reads_the_clock_is_named_with_its_line():
     divergence = found_in("clock", hash_seeds=("1",))
     assert "set-timer n1" in divergence.here

@@ -45,11 +45,13 @@ def test_a_case_survives_its_file(drawn):
         assert from_json(RunSpec, to_json(case), "the case") == case
 
 
+@pytest.mark.slow
 def test_every_plan_can_be_carried_out(raft, drawn):
     for case in drawn:
         validate_plan(case.plan, raft.faults, raft.resolve(case).cluster(case))
 
 
+@pytest.mark.slow
 def test_crash_points_and_stray_messages_name_what_there_is(raft, drawn):
     labels, types = dict(raft.vocabulary.labels), dict(raft.vocabulary.messages)
     for case in drawn:
@@ -61,6 +63,7 @@ def test_crash_points_and_stray_messages_name_what_there_is(raft, drawn):
             assert override.message.ordinal < types[override.message.type]
 
 
+@pytest.mark.slow
 def test_everything_takes_part_now_and_then(raft, drawn):
     faults = Counter(entry.fault for case in drawn for entry in case.plan.faults)
     assert set(faults) == set(raft.faults)
@@ -75,12 +78,14 @@ def test_everything_takes_part_now_and_then(raft, drawn):
     assert 0 < len(lasting) < len(drawn) / 5
 
 
+@pytest.mark.slow
 def test_much_is_left_out_of_each_case(drawn):
     kinds = [len({entry.fault for entry in case.plan.faults}) for case in drawn]
     assert sum(count <= 2 for count in kinds) > len(drawn) / 2
     assert max(kinds) >= 3
 
 
+@pytest.mark.slow
 def test_faults_overlap(drawn):
     def overlaps(plan):
         timed = [entry for entry in plan.faults if entry.at is not None]
@@ -144,6 +149,7 @@ def test_a_bug_is_searched_for_under_the_faults_of_its_plan_too():
     assert set(open_space("three-phase-commit", ("faithful",), chosen).faults) == {"kill"}
 
 
+@pytest.mark.slow
 def test_the_vocabulary_is_what_nodes_were_seen_to_do(raft):
     effects = {each.effect: dict(each.fields) for each in raft.vocabulary.effects}
     assert effects["send vote"]["granted"] == (False, True)
@@ -175,6 +181,7 @@ def test_draws_keep_to_their_distributions():
     assert Counter(these.weighted([("a", 9.0), ("b", 1.0)]) for _ in range(1000))["a"] > 800
 
 
+@pytest.mark.slow
 def test_parts_of_a_case_can_be_drawn_from_numbers_of_their_own(raft):
     seeds = dict.fromkeys(PARTS, 5)
     case, other = draw(raft, seeds), draw(raft, {**seeds, "network": 8})

@@ -108,6 +108,7 @@ def test_a_stale_read_shrinks_to_a_write_a_read_and_a_partition(small_read):
     assert (case.plan.recovery, case.patience) == (0.0, 0.0)
 
 
+@pytest.mark.slow
 def test_sizes_before_and_after_are_told(small_read):
     assert small_read.before.operations > 100
     assert (small_read.before.faults, small_read.before.nodes) == (5, 5)
@@ -116,6 +117,7 @@ def test_sizes_before_and_after_are_told(small_read):
     assert str(small_read.after).endswith("and 1 fault")
 
 
+@pytest.mark.slow
 def test_the_small_case_survives_being_written_down(small_read):
     assert from_json(RunSpec, to_json(small_read.case), "the case") == small_read.case
 

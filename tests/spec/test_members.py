@@ -29,6 +29,7 @@ def test_a_setting_of_the_caller_goes_before_that_of_a_bug():
     assert settings_of("raft", "reads=index", **bug)["reads"] == "index"
 
 
+@pytest.mark.slow
 def test_exploration_varies_all_settings_but_those_that_are_fixed():
     space = surveyed("load-balancer", (), Limits(settings=("policy=random",)))
     cases = [scenario(space), *(draw(space, seed) for seed in range(30))]
@@ -67,6 +68,7 @@ def test_both_commands_take_settings(verb, tmp_path, capsys):
     assert '`reads` must be "index" or "lease"' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_run_and_its_page_tell_which_settings_were_changed(tmp_path, capsys):
     short = ("--on", "sim", "--faults", "none", "--time-limit", "2", "--rate", "50", "--store", str(tmp_path))
     assert main(["run", "load-balancer", "--setting", "policy=round-robin", *short]) == 0

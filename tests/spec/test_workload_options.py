@@ -87,6 +87,7 @@ def test_a_wrong_option_is_one_sentence(command, option, says, capsys, tmp_path)
     assert says in " ".join(capsys.readouterr().err.split())
 
 
+@pytest.mark.slow
 def test_an_option_from_python_reaches_the_operations_and_the_record(tmp_path):
     options = {"on": "sim", "workload": "kv", "faults": [], "time_limit": 0.5, "seed": 1, "store": tmp_path}
     splitbrain.run("kv", workload_options={"keys": 1, "mix": 1, "operations_per_key": 999}, **options)

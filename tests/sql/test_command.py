@@ -157,6 +157,7 @@ def test_duckdb_has_write_skew_and_no_phantom(splitbrain):
     assert (ended.code, ended.cells["SNAPSHOT"].keys()) == (1, {"G2-item", "G2", "read-only"})
 
 
+@pytest.mark.slow
 def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     pytest.importorskip("duckdb")
     from splitbrain.running.endpoints import Endpoint

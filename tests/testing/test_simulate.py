@@ -40,6 +40,7 @@ def failure(stores, tmp_path_factory):
     return caught.value
 
 
+@pytest.mark.slow
 def test_a_sound_system_passes_and_what_was_done_is_counted(stores):
     result = simulate(stores.Single, seeds=12)
     assert result.runs == 12
@@ -91,6 +92,7 @@ def test_the_seed_alone_finds_the_violation_again(failure, stores, tmp_path):
     assert len(list(tmp_path.iterdir())) == 4
 
 
+@pytest.mark.slow
 def test_a_node_class_by_itself_is_enough(stores):
     result = simulate(stores.Store, nodes=1, seeds=4, workload="kv", check_determinism=False)
     assert result.runs == 4

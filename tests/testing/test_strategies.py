@@ -58,6 +58,7 @@ def run_test(strategy, tmp_path, **options):
     return tried, None
 
 
+@pytest.mark.slow
 def test_a_correct_system_passes_with_the_tests_own_operations_under_faults(tmp_path):
     tried, failure = run_test(cases(Limited, operations=READS | WRITES), tmp_path, max_examples=15)
     assert failure is None
@@ -83,6 +84,7 @@ def test_settings_operations_and_faults_shrink_together_and_are_remembered(tmp_p
     assert (failure.kinds, again[0].spec) == (("LIN",), smallest.spec)
 
 
+@pytest.mark.slow
 def test_cases_that_prove_nothing_are_no_pass(tmp_path):
     class Refusing(Node):
         def serve_any(self, request, operation):
@@ -105,6 +107,7 @@ def test_cases_that_prove_nothing_are_no_pass(tmp_path):
         ({"settings": {"limt": 1}}, "did you mean limit"),
     ],
 )
+@pytest.mark.slow
 def test_a_mistake_in_the_arguments_is_named(arguments, said, tmp_path):
     with pytest.raises(UsageError, match=said):
         run_test(cases(Limited, **arguments), tmp_path)

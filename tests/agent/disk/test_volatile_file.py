@@ -5,6 +5,7 @@ import tempfile
 from contextlib import contextmanager
 from random import Random
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -34,6 +35,7 @@ def outcomes(content, change, tear=None):
 
 @settings(max_examples=200)
 @given(SIZES, STEPS, st.integers(0, 1000), st.sampled_from([None, True, False]))
+@pytest.mark.slow
 def test_each_sector_is_left_as_it_once_was_and_the_size_too(size, steps, seed, tear):
     with synced(b"\xff" * size) as (file, read):
         versions = [read()]

@@ -34,6 +34,7 @@ def exits(events) -> list[NodeExited]:
     return [event for event in events if isinstance(event, NodeExited)]
 
 
+@pytest.mark.slow
 def test_every_node_is_up_when_the_cluster_opens(deploy):
     harness = deploy(5)
     harness.events += harness.cluster.poll(0)

@@ -47,6 +47,7 @@ def test_kv_keeps_an_answered_write_through_kill_and_power_cut(deploy):
         assert harness.request("n1", type="read", key="x")["value"] == number
 
 
+@pytest.mark.slow
 def test_five_raft_nodes_elect_a_leader_and_another_once_it_is_cut_off_and_a_third_when_that_dies(deploy):
     harness = deploy(5, system=RAFT, watch=("role",))
     harness.settle(lambda: leaders(harness), "a leader")
@@ -65,6 +66,7 @@ def test_five_raft_nodes_elect_a_leader_and_another_once_it_is_cut_off_and_a_thi
     assert harness.do(Restart(second))["pid"]
 
 
+@pytest.mark.slow
 def test_a_raft_node_that_was_down_gets_a_snapshot_and_comes_back_from_it(deploy):
     harness = deploy(
         3, system=RAFT, watch=("role", "snapshot-installed"), snapshot_after=3, snapshot_chunk=64

@@ -69,6 +69,7 @@ def test_init_writes_test_commands_that_compose_accepts(compose, tmp_path):
     assert os.access(tmp_path / "splitbrain-tests/finally_check", os.X_OK)
 
 
+@pytest.mark.slow
 def test_a_job_for_a_project_is_privileged_and_installs_a_folder_by_its_path(tmp_path):
     (tmp_path / "vendor").mkdir()
     words = ("ci", "github", "compose.yaml", "--install", "vendor", "--output", "-")

@@ -173,6 +173,7 @@ def test_what_cannot_work_is_refused_before_the_run(system, options, said):
         splitbrain.run(system, faults="kill", **options)
 
 
+@pytest.mark.slow
 def test_a_search_generates_long_outages_only_with_the_option():
     def longest(*settings):
         space = open_space(

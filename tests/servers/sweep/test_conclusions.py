@@ -115,6 +115,7 @@ def swept(grid, file=Path(), most_runs=200, kind=Model, **options):
 
 
 @given(st.lists(st.sampled_from(list(RIGHT)), min_size=1, max_size=12))
+@pytest.mark.slow
 def test_each_experiment_gets_its_own_result_whatever_shares_its_run(effects):
     grid = grid_of(effects)
     verdict = swept(grid)

@@ -50,6 +50,7 @@ ENVELOPE = b'{"messages": [], "request": "SERIAL"}', b'{"messages": ["PAYLOAD"],
         (head_first, b"\x81\xa1m\x90", b"\x81\xa1m\x91\xb0PAYLOAD"),
     ],
 )
+@pytest.mark.slow
 def test_an_empty_poll_never_stands_for_a_fetch(learn, writes, empty, full):
     serials = count(1)
 

@@ -92,6 +92,7 @@ def test_a_heartbeat_is_listed_and_gets_no_trial(learn, burst):
     assert (learned.listed("at-rest"), learned.at("INCR beats")) == (["INCR beats"], [])
 
 
+@pytest.mark.slow
 def test_a_timers_write_that_an_operation_sends_only_after_others_is_swept_there(learn):
     def program(wire, f, key):
         wire.ask(f"SET {key} {f}")
