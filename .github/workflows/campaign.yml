@@ -12,6 +12,8 @@ jobs:
     timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
       - name: Restore the findings of the nights
         uses: actions/cache/restore@v6
         with:
@@ -30,15 +32,15 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           test ! -d splitbrain-runs || splitbrain runs prune --store splitbrain-runs --older-than 14d
-          splitbrain serve --store splitbrain-runs --export splitbrain-pages --allow .
+          splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow .
       - name: Save the findings of the nights
-        if: ${{ !cancelled() }}
+        if: ${{ always() }}
         uses: actions/cache/save@v6
         with:
           path: splitbrain-runs
           key: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v7
-        if: ${{ !cancelled() }}
+        if: ${{ always() }}
         with:
           name: splitbrain
           path: |

@@ -44,7 +44,7 @@ class Machines(Servers):
 
     def boot(self, name: str) -> None:
         root = self.install(name)
-        clock = ["--time-limit", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
+        clock = ["--time", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
         apart = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--kill-child", *clock]
         self.serve(name, [*apart, "sh", "-ec", ENTER_ROOT, str(root)])
 
