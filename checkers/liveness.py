@@ -109,8 +109,10 @@ def check_liveness(
         CHECKER,
         valid=True,
         method=METHOD,
-        reason=f"{counted} served while enough nodes were healthy,"
-        f" and service never stalled for {_seconds(bound)}.",
+        reason=(
+            f"{counted} served while enough nodes were healthy, and no outage reached the limit of "
+            f"{_seconds(bound)}."
+        ),
         certificate={
             "kind": "progress",
             "bound": bound,

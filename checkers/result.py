@@ -20,7 +20,7 @@ Certificate: TypeAlias = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Violation:
-    """One violation of a property. `kind` is a short code: LIN, ES, LM, LC, SMS, CRASH, ..."""
+    """One thing that went wrong. `kind` is a short code, such as LIN for "not linearizable", or CRASH."""
 
     kind: str
     summary: str

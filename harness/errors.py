@@ -74,7 +74,7 @@ class HostsAwayError(UndecidedError):
 
 
 class HarnessError(Exception):
-    """The harness failed: the cluster never became ready, or an internal error occurred. Exit 70."""
+    """No test could be made: the cluster never became ready, or splitbrain failed. The exit code is 70."""
 
     exit_code = HARNESS
 

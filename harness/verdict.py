@@ -165,7 +165,7 @@ class Requirement:
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
-    """A verdict. `file` or `run` is what was judged; what does not apply is None or empty."""
+    """The result of checking a `file` or a `run`. A field that doesn't apply is None or empty."""
 
     valid: Valid
     reason: str

@@ -359,7 +359,7 @@ class HistoryBuilder:
 def build_history(
     lines: Iterable[Mapping[str, Any]], source: str = "<memory>", keyed: Keyed = "auto"
 ) -> History:
-    """Build a history from its lines, already parsed; line n is taken to stand on line n + 1 of `source`.
+    """Build a history from dictionaries, one for each line. `source` names it in error messages.
 
     Raises `HistoryError` for anything that is not a history (see the module's rules).
     """

@@ -32,14 +32,15 @@ STATUSES: tuple[Status, Status, Status] = ("ok", "fail", "info")
 class Operation:
     """One client operation: its invocation and its outcome.
 
-    `index` counts operations in invocation order. `invoke` and `complete` are the zero-based positions
-    of the two lines in the history, nemesis lines counted; `complete` is None if no line completes the
-    operation. Evidence identifies an operation by `invoke`. One operation precedes another in real time
-    exactly if its `complete` is smaller than the other's `invoke`.
+    An operation has two lines in the history: its request and its outcome. `invoke` and `complete` are the
+    positions of these lines, counted from 0 and including the nemesis's lines. `complete` is None if there is
+    no outcome. One operation came before another if its `complete` is smaller than the other's `invoke`.
+    Verdicts name an operation by `invoke`, while `index` is its place in the `History`.
 
-    `status` is "ok" (it happened), "fail" (it did not) or "info" (it may have, or may yet). `value`
-    is the argument, `result` what an ok returned (None otherwise); `applied` is False only for
-    an ok that changed nothing because it compared unequal. `error` is the reason given by the completion.
+    `status` is "ok" (it happened), "fail" (it did not) or "info" (it may have, or may yet). `value` is its
+    argument, and `result` is what it returned, or None unless it is ok. `applied` is False for a
+    compare-and-set that was answered, but found another value and so changed nothing. `error` is the error
+    that the client logged, if any.
 
     `time` and `end_time` are time stamps, in nanoseconds if their unit is known. They don't order operations.
     Only checks about time use them, such as those of leases and liveness.
@@ -159,18 +160,21 @@ WITHOUT_CLOCK = Tested(consistency="strong-session-serializable", source="the fo
 class History(Sequence[Operation]):
     """Operations in invocation order. Supports `len`, indexing, slicing and iteration.
 
-    Columns (`array('q')`, one entry per operation): `process`; `f` and `key`, ids into the tables
-    `functions` and `keys`; `status` (0 ok, 1 fail, 2 info); `invoke` and `complete`, line positions
-    (-1: never completed); `time` and `end_time` in nanoseconds (`NO_TIME`: not recorded). `values`
-    and `results` hold arguments and results; `unapplied` the indices of operations that compared
-    unequal; `errors` the reasons given, by index.
+    Use it like a read-only list of `Operation` objects, as in `[op for op in history if op.status == "ok"]`.
+    The nemesis's lines are not among these: you find them in `nemesis`, each with its "position" in the file.
+    `notes` has remarks on how the file was read.
+
+    For maintainers: the operations are stored in columns (`array('q')`, one entry per operation): `process`;
+    `f` and `key`, ids into the tables `functions` and `keys`; `status` (0 ok, 1 fail, 2 info); `invoke` and
+    `complete`, line positions (-1: never completed); `time` and `end_time` in nanoseconds (`NO_TIME`: not
+    recorded). `values` and `results` hold arguments and results; `unapplied` the indices of operations that
+    compared unequal; `errors` the reasons given, by index.
 
     All columns have one length, and `invoke` rises strictly. An operation that was completed has
     `invoke < complete`, and one that never was has the status info.
 
-    `keys` may hold any JSON value; an operation without a key has the id of None. `nemesis` holds the
-    original nemesis lines, each with its "position". `notes` are the reader's remarks. `actions` is set
-    only for large files of transactions. All attributes are read-only.
+    `keys` may hold any JSON value; an operation without a key has the id of None. `actions` is set only for
+    large files of transactions.
     """
 
     source: str

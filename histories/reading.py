@@ -62,13 +62,15 @@ def read_history(
     tolerate_torn: bool = False,
     max_memory_mb: float | None = None,
 ) -> History:
-    """Read a history in one pass from a file, pipe, device, or directory (see `directories`).
+    """Read a history from a file or a pipe, or from the folder of a run or of a Jepsen test.
 
-    `format` is one of `FORMATS`: "auto" decides from the content, never from the name. `keyed` selects
-    whether values are Jepsen's tuples of key and value (see `keys`). `names` renames fields and functions.
-    `data_types` lists the functions of each candidate data type, to which synonyms are mapped (see
-    `function_names`). With `tolerate_torn` a truncated last entry is dropped and reported in `notes`.
-    Reading ends with `MemoryLimitError` when this process holds more than `max_memory_mb`.
+    By default the `format` is recognised from the content, whatever the file is called. `keyed` says whether
+    each value is a pair of key and value, as with `jepsen.independent`. `names` says what your own names for
+    fields and operations mean. `data_types` lists the operations of each model that you expect, so that
+    common synonyms get those names.
+
+    With `tolerate_torn`, a last entry that was cut off is left out, and the history's `notes` say so.
+    `MemoryLimitError` is raised if this process needs more than `max_memory_mb` megabytes.
 
     Raises `HistoryError`, naming file and line, for anything else that is not a history or can't be read, and
     `ValueError` for an unknown option.

@@ -234,8 +234,8 @@ ClientEffect: TypeAlias = Send | SetTimer | CancelTimer | Complete
 class Client(ABC):
     """One client session. Its name is the `src` of every request it sends.
 
-    One operation is open at a time. After an info outcome the driver discards the session and any late
-    replies to it.
+    A client has one operation in progress at a time. If the outcome of one is unknown, as after a timeout,
+    splitbrain replaces the client with a new one, and drops any late replies to the old one.
     """
 
     def __init__(self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]) -> None:

@@ -137,8 +137,8 @@ REQUESTS: Mapping[str, str] = {
 class KeyValueRequests(Requests):
     """Maps register and key-value operations to requests.
 
-    Some errors are results: a read of a missing key returns null, and a cas answered with error 20 or 22 ran
-    and compared unequal.
+    Two of Maelstrom's errors count as answers. A read that gets "no such key" (20) has read null. A
+    compare-and-set that gets that error, or "precondition failed" (22), has found another value.
     """
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:

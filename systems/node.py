@@ -67,7 +67,7 @@ _new = tuple.__new__
 
 
 class Request(NamedTuple):
-    """A request's client, id and type. JSON turns it into a list, which `Node`'s methods also accept."""
+    """Names a client's request, so that a node can answer it later. It may be put into a message."""
 
     client: str
     msg_id: int

@@ -48,7 +48,7 @@ def spawn(command: Sequence[str], folder: Path, **options: Any) -> subprocess.Po
 
 
 class Program(BaseNode):
-    """Relays messages to and from a program. Any event other than a message means that output is ready."""
+    """A node that is a separate program. It passes messages to that program, and sends on what it prints."""
 
     command: ClassVar[tuple[str, ...]]
     """The program, as an absolute path or a name on each host's PATH, and its arguments."""

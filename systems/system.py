@@ -44,8 +44,9 @@ class NotePattern:
 class Leader(NotePattern):
     """Identifies the leader of a group from notes.
 
-    A member claims leadership if its newest note of this kind matches. Among several claimants, the one with
-    the highest `rank_by` field (a term, for example) wins.
+    splitbrain looks at the newest note of this kind that each node has written with `self.note`. If it has
+    the given fields, that node says that it leads. If several do, the leader is the one whose note has the
+    highest value in the field `rank_by`, such as the term.
     """
 
     rank_by: str | None = None
@@ -57,8 +58,8 @@ class Bug:
 
     Write a subclass of your node that gets one rule wrong, and name it in `changes`, under the role that it
     replaces. `verdicts` are the kinds of violation that the bug should cause. Two bugs can be combined if
-    they override different methods. A bug without `changes` shows the correct protocol under faults that it
-    doesn't claim to tolerate.
+    they override different methods. If you leave `changes` out, the code stays correct, and the "bug" only
+    shows what happens under faults that the system doesn't claim to tolerate.
 
     If the bug needs exact timing, put a fault plan into the folder `plans` beside the system's file, and give
     its name in `plan`. Otherwise a run has to name its faults. `options` are further defaults of `run` for

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Role:
-    """A kind of member: its node class, its default `count`, and its minimum count (`least`).
+    """A kind of node: its class, how many there usually are (`count`), and the fewest that work (`least`).
 
     A `fixed` role always has `count` members. `settings` are added to the system's own.
     """
@@ -73,7 +73,8 @@ def members_of(
 class Part:
     """The members of one role, or of the whole system, that are up.
 
-    True if any member is up. `all` and `majority` must hold in each group. `settings` are those of the role.
+    It counts as true if any of them is up. `all` and `majority` say whether all or most are up, in every
+    group if the role has several. `settings` are those of the role.
     """
 
     def __init__(self, members: Sequence[Member], up: Collection[str]) -> None:
@@ -111,9 +112,11 @@ class Part:
 
 
 class Up:
-    """The argument of `System.serves`: the members that run and are reachable by each other and by clients.
+    """The nodes that are up and connected. `System.serves` gets it, and says whether they are enough.
 
-    `up.ROLE` is the `Part` for a role, `up.members` the one for the whole system, and `up.names` the names.
+    For a role called `server`, `up.server` is a `Part`, and `up.server.majority` says whether most of its
+    nodes are up. `up.members` is the `Part` of all nodes together, and `up.names` has the names of those that
+    are up.
     """
 
     def __init__(self, members: Sequence[Member], names: Collection[str]) -> None:

@@ -63,7 +63,7 @@ A key begins anew in its next turn, so the time changes the order of the work, a
 """
 EASY_MAX_CALLS = 12
 """A key of so few calls is never put off."""
-UNCONFIRMED = "The witness is too large for the general search to confirm this."
+UNCONFIRMED = "The proof involves too many operations to be confirmed by a second algorithm."
 OVERRULED = (
     "The algorithm {} wrongly refuted a key, so the general search decided it. Please report this bug."
 )
@@ -102,12 +102,16 @@ def check_linearizable(
 ) -> CheckResult:
     """Decide whether a history is linearizable with respect to a model, and prove it.
 
-    `initial` is the initial state of every key; `initials` overrides it with (key, state) pairs.
-    `nil_reads="any"` makes a null read legal in any state. `failed_cas="observed"` interprets a failed cas as
-    "compared unequal". `timeout` is in seconds of `clock`, `max_memory_mb` in megabytes of this process; if
-    either is exceeded, the verdict is unknown. A running `budget` replaces both. With at least `large`
-    operations, the search for a witness starts with the few calls around the contradiction, which doesn't
-    affect the verdict. The certificate is described in `checkers/verifier`.
+    Every key begins with the value `initial`, except those that `initials` lists as pairs of key and value.
+    With `nil_reads="any"`, a read of null is always legal, as in Knossos. With `failed_cas="observed"`, a
+    failed compare-and-set proves that the key had another value.
+
+    The verdict is unknown if the check takes more than `timeout` seconds, or if this process needs more than
+    `max_memory_mb` megabytes.
+
+    For maintainers: `clock` measures the time, and a running `budget` replaces both limits. With at least
+    `large` operations, the search for a witness starts with the few calls around the contradiction, which
+    doesn't affect the verdict. The certificate is described in `checkers/verifier`.
 
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know.

@@ -67,7 +67,7 @@ def _tried(key: KeyOutcome) -> str:
         for algorithm, outcome in key.tried
         if isinstance(outcome, Undecided)
     ]
-    return f"Algorithms that gave up: {', '.join(reasons)}." if reasons else ""
+    return f"Faster algorithms could not be used: {', '.join(reasons)}." if reasons else ""
 
 
 def _others(undecided: Sequence[KeyOutcome], *, keyed: bool) -> list[str]:

@@ -85,8 +85,9 @@ class Call(NamedTuple):
 class Access(NamedTuple):
     """A call that is fully described as an access to one register.
 
-    The call is legal exactly in the states that equal `reads` (if given) and differ from `differs` (if
-    given). It leaves `writes` (if given), or else the state unchanged.
+    If `reads` is given, the call is legal only if the register holds that value. If `differs` is given, it is
+    legal only if the register holds another value than that. Afterwards the register holds `writes`, or is
+    unchanged if that is not given.
     """
 
     reads: Any = NOTHING

@@ -49,7 +49,8 @@ JEPSEN_FORMATS = ("edn", "jepsen-log")
 def choose(history: History, budget: Budget | None = None, *, sequential: bool = False) -> str:
     """Return the name of the most likely model for a history.
 
-    With `sequential`, set when a level or an initial state was requested, a sequential model is preferred.
+    With `sequential`, a model that is checked for linearizability is preferred to one with a weaker
+    guarantee. `check` asks for that if you name a consistency level or an initial value.
 
     Raises:
         BudgetExceeded: the time or memory limit is reached.

@@ -78,7 +78,7 @@ class _JobPromise(Promise):
         """Require a job that was seen to start and to end."""
         jobs = _Jobs(run)
         is_tested = any(jobs.of(job, START) and jobs.of(job, END) for job in jobs.notes)
-        return "" if is_tested else f"No worker noted {START!r} and {END!r} for a job"
+        return "" if is_tested else f"No worker reported the events {START!r} and {END!r} for a job"
 
 
 class JobsEnd(_JobPromise):
@@ -101,8 +101,8 @@ class JobsEnd(_JobPromise):
             others = f", nor did {len(missing) - 1:,} more" if len(missing) > 1 else ""
             yield Broken(
                 "LOST",
-                f"The accepted {job} never {'ended' if jobs.of(job, START) else 'started'}{others}. In a "
-                f"drain of {jobs.drain_seconds():.0f} s after the faults, {later}.",
+                f"The accepted {job} never {'ended' if jobs.of(job, START) else 'started'}{others}. In the "
+                f"{jobs.drain_seconds():.0f} s after the faults, {later}.",
                 jobs.life(job),
             )
 
@@ -114,7 +114,7 @@ class JobsEnd(_JobPromise):
         if missing := len(jobs.unfinished()):
             return f"The run ended before {missing:,} jobs did"
         had_jobs = any(job.startswith(DRAIN) and call.status == "ok" for job, call in jobs.submitted.items())
-        return "No job that was accepted in the drain ended" if had_jobs and not jobs.drained else ""
+        return "No job that was accepted after the faults ended" if had_jobs and not jobs.drained else ""
 
     def kept(self, run: Run) -> str:
         jobs = _Jobs(run)
@@ -240,8 +240,8 @@ class WorkersRecover(_JobPromise):
         for node, note in idle.items():
             yield Broken(
                 "IDLE",
-                f"{node} ended no job in a drain of {jobs.drain_seconds():.0f} s after the faults, in which "
-                f"other workers ended {len(jobs.drained):,}.",
+                f"{node} finished no job in the {jobs.drain_seconds():.0f} s after the faults, while other "
+                f"workers finished {len(jobs.drained):,}.",
                 ((note, f"its last job, {note.fields['job']}, ends"),),
             )
 
@@ -249,7 +249,7 @@ class WorkersRecover(_JobPromise):
         """Also require that the drain had jobs for each worker."""
         idle = " and ".join(self._idle(_Jobs(run)))
         return super().untested(run) or (
-            f"The drain had too few jobs to see {idle} work again" if idle else ""
+            f"Too few jobs ran after the faults to see {idle} work again" if idle else ""
         )
 
     def kept(self, run: Run) -> str:

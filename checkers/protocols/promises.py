@@ -84,14 +84,14 @@ def _kept(promise: Promise, run: Run) -> str:
     """Say what a run showed, in the words of the property."""
     if isinstance(promise, SaysWhatItSaw) and type(promise).__module__.startswith("splitbrain."):
         return promise.kept(run)
-    return f"The run kept {promise.name}: {promise.summary.removesuffix('.')}."
+    return f"The property {promise.name} held: {promise.summary.removesuffix('.')}."
 
 
 def _no_input(method: str, run: Run) -> str:
     """Describe what is missing if the run has no input for the property, or return ""."""
     if method == "operations":
         return "" if len(run.operations) else "The clients performed no operation"
-    return "" if any(run.notes.values()) else "The nodes recorded no notes"
+    return "" if any(run.notes.values()) else "The nodes reported no events (notes)"
 
 
 def _violation(promise: str, broken: Broken) -> Violation:

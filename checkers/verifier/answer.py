@@ -11,8 +11,9 @@ from ..result import Valid, truth_of
 class Verification:
     """Whether a certificate proves what it claims.
 
-    `holds` is "unknown" where that could not be decided within the budget. `reason` says why, and what the
-    certificate assumes. `checked` counts the operations (or notes) that the proof rests on.
+    `holds` is True if the certificate proves its verdict, False if it doesn't, and "unknown" if time or
+    memory ran out. `reason` explains that, and says what the certificate assumes. `checked` is the number of
+    operations, or of events that nodes reported, which the proof uses.
     """
 
     holds: Valid

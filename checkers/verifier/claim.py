@@ -54,14 +54,15 @@ class Claim:
     """The initial values of keys that don't start with `initial`."""
 
     def __str__(self) -> str:
-        objects = "one object for each key" if self.keyed else "a single object"
-        nil_reads = "any" if self.nil_reads_any else "exact"
-        failed_cas = "observed" if self.failed_cas_observed else "ignored"
+        """Say what the proof assumes. Of the options, only those that differ from the default are named."""
+        subject = "each key" if self.keyed else "the data"
         others = f" ({len(self.initials)} keys have other initial values)" if self.initials else ""
-        return (
-            f"Assumed: model {self.model}, initial value {show(self.initial)}{others}, {objects},"
-            f" --nil-reads {nil_reads}, --failed-cas {failed_cas}."
-        )
+        parts = [f"{subject} follows the model {self.model}, and begins as {show(self.initial)}{others}"]
+        if self.nil_reads_any:
+            parts.append("a read of null is always legal (--nil-reads any)")
+        if self.failed_cas_observed:
+            parts.append("a failed cas found another value (--failed-cas observed)")
+        return f"Assumed: {'; '.join(parts)}."
 
     @property
     def restriction(self) -> str:

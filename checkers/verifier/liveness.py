@@ -121,8 +121,11 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
         raise RejectedError("No operation was served in any healthy span, so nothing was tested.")
     return Verification(
         holds=True,
-        reason=f"Operations were served in {plural(len(spans), 'healthy span')}, and service never stalled"
-        f" for {_seconds(bound)}. Assumed: the named nodes were healthy then, which a history can't confirm.",
+        reason=(
+            f"Operations were served in {plural(len(spans), 'period')} in which enough nodes were healthy, "
+            f"and no outage reached the limit of {_seconds(bound)}. Assumed: the nodes really were healthy "
+            "then, which a history can't confirm."
+        ),
         checked=total,
     )
 

@@ -103,8 +103,10 @@ def verify_held(
             )
     return Verification(
         holds=True,
-        reason=f"The {len(everything):,} notes of {len(notes)} nodes violate none of"
-        f" {', '.join(NAMES.values())}.",
+        reason=(
+            f"The {len(everything):,} events that {len(notes)} nodes reported violate none of "
+            f"{', '.join(NAMES.values())}."
+        ),
         checked=len(everything),
     )
 

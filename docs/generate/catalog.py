@@ -163,9 +163,10 @@ def _workloads() -> str:
         ),
         "## Values that a system can take",
         paragraph(
-            """A system gets these only if it lists them in its attribute `takes`. A workload keeps its type
-            of value, so `register` gets only the unusual numbers, and `kv` only the unusual texts. A subclass
-            of a built-in system has to declare `takes` again."""
+            """Clients send the unusual values below only if the system lists them in its attribute `takes`. A
+            workload that writes numbers still writes only numbers, so `register` gets only the unusual
+            numbers, and `kv` only the unusual texts. A subclass of a built-in system has to declare `takes`
+            again."""
         ),
         table(
             ("kind", "the system then also gets"),
@@ -242,7 +243,7 @@ def _properties() -> str:
         "Properties",
         paragraph(
             """A property is something that must hold in every run. A system lists its properties in the
-            attribute `promises`, and `--promise NAME` adds one. If a run gives a property nothing to check,
+            attribute `promises`, and `--property NAME` adds one. If a run gives a property nothing to check,
             the verdict is UNKNOWN."""
         ),
         "## Consistency",
@@ -254,8 +255,8 @@ def _properties() -> str:
             """Some of these look at what the nodes say about themselves. A node in Python says it in a note,
             as in `self.note("holds", lock="x", token=7)`, and a server says it in an
             [event](../../applications.md#does-my-job-queue-lose-jobs). The table writes that note as `holds
-            {lock, token}`. Your nodes have to write the first kind of note in a row, and the others let the
-            property check more."""
+            {lock, token}`. Where the table lists several notes for a property, the first is required. The
+            others are optional, and let it check more."""
         ),
         table(("property", "it holds if", "notes"), rows),
     )

@@ -130,7 +130,7 @@ def _never_succeeded(history: History) -> str:
             return ""
     counts = {show_name(history.functions[f]): history.f.count(f) for f in sorted(missing)}
     kinds = [f"{name} ({count:,} tried)" for name, count in counts.items() if count]
-    return f"Never completed with ok: {listed(kinds)}." if kinds else ""
+    return f"These kinds of operation never succeeded: {listed(kinds)}." if kinds else ""
 
 
 def _observes(history: History, index: int) -> bool:

@@ -206,7 +206,10 @@ def load_reading(path: Path) -> str:
     try:
         parse_reading(text)
     except ValueError as error:
-        raise UsageError(f"{path} is no reading: {error}. `check --show-reading` prints one.") from error
+        raise UsageError(
+            f"{path} can't be used for --reading: {error}. `check --show-reading` prints a file of the "
+            "right form."
+        ) from error
     return text
 
 

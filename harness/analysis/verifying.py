@@ -140,8 +140,8 @@ def _verify_notes(
 
     if not is_run(run):
         raise UsageError(
-            f"A certificate of kind {proof['kind']} is about the notes of a run's nodes, and {run} is"
-            " not a run directory."
+            f"A certificate of kind {proof['kind']} is about the events that a run's nodes reported, and "
+            f"{run} is not a run directory."
         )
     operations = _history(run, proof, max_memory) if proof["kind"] in OF_RUNS else ()
     outcome = read_record(RunDirectory(run)).outcome

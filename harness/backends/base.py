@@ -40,8 +40,9 @@ class SetLinks:
 class ClearLinks:
     """Remove all link policies of a fault. Outcome: {"links": n}.
 
-    For real servers, the outcome also counts the `server_packets` and `client_packets` that were affected.
-    If the fault strikes, it counts the `strikes`, and `struck` has the `time` and `link` of each.
+    For real servers, the result also has `server_packets` and `client_packets`, the numbers of packets that
+    the fault affected. If the fault breaks connections, `strikes` says how often it did, and `struck` lists
+    the `time` and the `link` of each break.
     """
 
     fault: str

@@ -72,7 +72,7 @@ def _judge(
         told = f"was missed in {sum(missed)} of {len(missed)} runs"
         seems_kept = bool(missed) and sum(missed) <= ALLOWED_MISS_SHARE * len(missed)
     elif len(before) < MIN_BASELINE_RUNS:
-        evidence, told, seems_kept = 0.0, "has no baseline yet", False
+        evidence, told, seems_kept = 0.0, "has no earlier campaign to be compared with yet", False
     else:
         evidence = evidence_of_change(bound, before, measured, Random(0))
         now = "nothing" if middle is None else f"{middle:,.4g}"

@@ -48,7 +48,7 @@ def _warnings(plan: CampaignPlan, tests: Sequence[Test]) -> Iterator[str]:
         yield f"`runs` is {plan.runs}, so some of the {count} tests will have no run."
     seconds = sum(Share(test, 1).each for test in tests)
     if plan.hours is not None and 3600 * plan.hours < seconds:
-        yield f"One run of each test and canary takes about {seconds:.0f} s, more than `hours` allows."
+        yield f"Running each test once takes about {seconds:.0f} s, more than `hours` allows. Raise `hours`."
 
 
 def _about_hosts(tests: Sequence[Test]) -> Iterator[str]:

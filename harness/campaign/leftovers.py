@@ -81,7 +81,7 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
                 journal.append(replace(run, where=(where := place_of(campaign, run))))
             else:
                 where = f"{run.system}/{directory.path.name}-replay"
-                reason = "It showed in a replay that was interrupted."
+                reason = "The failure occurred in a replay that was then interrupted."
                 record_nights(store, _nights(replace(run, where=where), campaign, run.started, reason))
             move_to(directory, store, where)
     shutil.rmtree(work, ignore_errors=True)
@@ -105,7 +105,9 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
     failing = [each for each in summary.get("findings", ()) if each.get("wanting")]
     told = {name for each in failing for name in (each["id"], *each["also"], *broader_ids(each["id"]))}
-    reason = f"It showed in {earlier.name}, which was stopped before it could say so."
+    reason = (
+        f"The failure occurred in the campaign {earlier.name}, which was stopped before it could report it."
+    )
     nights = {
         night.finding: replace(night, campaign=campaign.name, started=started, reason=reason, showed=())
         for night in read_nights(store)

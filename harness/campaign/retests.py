@@ -169,7 +169,10 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
     run = folder_of(finding) or finding.replay
     spec = read_record(RunDirectory(run)).spec
     if due.tests and not any(_is_within(spec, test) for test in due.tests):
-        raise UsageError("No test of the campaign has the code, backend, hosts and endpoints of its run.")
+        raise UsageError(
+            "It was not replayed, because no test of this campaign uses the same code, backend, hosts and "
+            "URLs as the run that failed."
+        )
     night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
     if repr(spec) not in tried:
         words = ["replay", str(run), *allowing(spec.endpoints.values() if due.tests else allowed_urls())]

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from .plan import Test
 
-NOT_DETERMINISTIC = "The same case ran differently a second time."
+NOT_DETERMINISTIC = "The same simulated test ran differently a second time, so a node is not deterministic."
 JOURNALED = (
     "verdict",
     "reason",

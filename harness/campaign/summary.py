@@ -213,7 +213,10 @@ def _conclude(
         told += f" Earlier findings: {_counted(quiet)}."
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
     if others := sorted(excused - {each.finding.kind for each in found}):
-        told += f" Their runs also had {', '.join(others)}, excused with them although its cause may differ."
+        told += (
+            f" The runs of the known findings also had {', '.join(others)}. That doesn't fail the campaign "
+            "either, although it may be another bug."
+        )
     failing = len({number for each in wanting for number in each.numbers})
     states = _counted(
         Counter("overdue" if each.finding.state == "overdue" else each.night.change for each in wanting)
@@ -224,7 +227,10 @@ def _conclude(
     summary = summary_of(
         runs,
         f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}.",
-        f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {runs:,} runs failed{also}.",
+        (
+            f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {plural(runs, 'run')} "
+            f"failed{also}."
+        ),
         doubts,
         is_violated=bool(wanting),
         interrupted=interrupted,

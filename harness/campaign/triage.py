@@ -149,7 +149,9 @@ def _night(
     if not (runs or other or night.is_failing):
         return night
     if night.change in ("gone", "not seen"):
-        night = structs.replace(night, reason="Its replay passed, but another run has the same symptom.")
+        night = structs.replace(
+            night, reason=("The recorded run passes now, but another run failed in the same way.")
+        )
     is_new = finding.first.at >= campaign.record.started
     return structs.replace(night, change="new" if is_new else failing_change(finding))
 

@@ -103,7 +103,7 @@ def needs_of(
         wanted.append(
             f"the tools that `{built[0]}` runs"
             if built
-            else f"the programs of {system.name}, which names no `packages`"
+            else f"the programs of {system.name}, whose adapter lists no Debian `packages`"
         )
     # As in `Servers.packages`, a text with a blank is no Debian package.
     packages = {each for each in wanted if " " not in each}

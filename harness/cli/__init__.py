@@ -51,8 +51,10 @@ ALLOW = click.Option(
     multiple=True,
     expose_value=False,
     callback=_allow,
-    help="Trust the code in this file or folder from now on, when a run, replay file or plan names it. Or let"
-    " a stored run contact this URL.",
+    help=(
+        "A stored run, replay file or plan may name code to run, or a URL to contact. This allows the code "
+        "in that file or folder from now on, or that URL."
+    ),
 )
 
 

@@ -49,7 +49,10 @@ if TYPE_CHECKING:
     "--output",
     type=PATH,
     metavar="FILE",
-    help="Where to write a replay file that tells the two revisions apart, if REPLAY doesn't.",
+    help=(
+        "Where to write a new replay file that fails with the guilty commit and passes before it, if "
+        "REPLAY doesn't."
+    ),
 )
 @store_option
 @json_option

@@ -79,7 +79,11 @@ def _fault_sets(
     help="Maximum runs per bug. Unlike --time-limit, this gives the same result on a busy machine.",
 )
 @click.option("--tries", type=POSITIVE, metavar="N", help="Repeat each search N times [default: 1].")
-@click.option("--no-controls", is_flag=True, help="Skip the runs without a bug, which also measure coverage.")
+@click.option(
+    "--no-controls",
+    is_flag=True,
+    help=("Don't test each system without its bugs too. Those runs show false alarms, and measure coverage."),
+)
 @jobs_option
 @click.option(
     "--results",

@@ -54,10 +54,10 @@ if TYPE_CHECKING:
 @click.option(
     "--new-baseline",
     is_flag=True,
-    help="Make this campaign's measurements the baseline for later ones.",
+    help="Compare later campaigns with this one's throughput, latency and other measurements.",
 )
 @click.option("--dry-run", is_flag=True, help="Only check PLAN, and list what would be run.")
-@click.option("--junit", type=FILE, metavar="OUT.xml", help="Write the JUnit report there too.")
+@click.option("--junit", type=FILE, metavar="OUT.xml", help="Write a copy of the JUnit report to this file.")
 @store_option
 @verbose_option
 @json_option

@@ -35,13 +35,17 @@ MAX_FILES_WITH_PROGRESS = 50
 @click.option(
     "--sensitivity",
     is_flag=True,
-    help="Simulate bugs in each valid history, and report how many of them would have been caught.",
+    help=(
+        "Alter each valid history as typical bugs would have, and report how many of those the check catches."
+    ),
 )
 @click.option("--junit", type=FILE, metavar="OUT.xml", help="Write the verdicts as JUnit XML.")
 @click.option(
     "--remember",
     is_flag=True,
-    help="Save the reading options beside FILE, as the default for its folder.",
+    help=(
+        "Save the options that say how to read FILE, such as --map, and use them for all files of its folder."
+    ),
 )
 @click.option(
     "--together", is_flag=True, help="Check the files as one history, such as one log for each client."

@@ -104,8 +104,10 @@ reading_options = all_of(
         multiple=True,
         callback=_names,
         metavar="FIELD,..",
-        help="Fields that say nothing about the data. FUNCTION:FIELD is for one function, and '*' for all"
-        " fields that were not understood.",
+        help=(
+            "Fields of the log to ignore. FUNCTION:FIELD ignores a field of one function only, and '*' all "
+            "that were not understood."
+        ),
     ),
     _choice(
         "--order",
@@ -135,7 +137,10 @@ check_options = all_of(
     ),
     _choice(
         "--nil-reads",
-        "Whether a read of null saw an unset value (exact), or says nothing (any).",
+        (
+            "Whether a read of null means that the key had no value (exact), or is legal in any state, as "
+            "in Knossos (any)."
+        ),
         default="exact",
     ),
     _choice(

@@ -40,14 +40,25 @@ class _Report:
 @click.command()
 @click.argument("system", required=False)
 @click.option(
-    "--at", "urls", multiple=True, metavar="URL", help="An endpoint, with its password. Repeatable."
+    "--at",
+    "urls",
+    multiple=True,
+    metavar="URL",
+    help=("The URL of a node of the running system, with its password. Repeatable."),
 )
 @leftover_option
 @accept_option
 @click.option(
-    HERE, "is_here", is_flag=True, help="Use this terminal's variables, even if the run had others."
+    HERE,
+    "is_here",
+    is_flag=True,
+    help=("End faults with this shell's environment variables, even if the run had others."),
 )
-@click.option("--forget", is_flag=True, help="Only list what is left, and never mention it again.")
+@click.option(
+    "--forget",
+    is_flag=True,
+    help=("Remove nothing: list what runs have left behind, and stop reminding you of it."),
+)
 @json_option
 def clean(
     system: str | None,
@@ -96,7 +107,7 @@ def clean(
         report.done += [f"Removed {data_name}_*." for data_name in removal.removed]
         report.left += removal.failures
         report.kept += removal.kept
-    said = "\n".join([*report.done, *report.kept, *report.left]) or "Nothing of ours was left."
+    said = "\n".join([*report.done, *report.kept, *report.left]) or "splitbrain has left nothing behind."
     emit(json.dumps(asdict(report)) if json_output else said)
     return UNKNOWN if report.left else VALID
 

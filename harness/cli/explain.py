@@ -33,10 +33,17 @@ if TYPE_CHECKING:
     help="Find when a simulated failure became inevitable. --time-limit limits the search.",
 )
 @click.option(
-    "--lines", is_flag=True, help="Show a simulated failure's story, and guess at the faulty lines."
+    "--lines",
+    is_flag=True,
+    help=("Tell a simulated failure step by step, and guess which lines of code are at fault."),
 )
 @click.option("--key", metavar="K", help="List the operations on this key instead, with node and error.")
-@click.option("--around", type=float, metavar="S", help="With --key: only those nearest to this second.")
+@click.option(
+    "--around",
+    type=float,
+    metavar="S",
+    help=("With --key: list only the operations around this second of the run."),
+)
 @json_option
 def explain(
     file: Path,

@@ -97,22 +97,38 @@ MAX_UNDECIDED_KEPT = 3
 @run_flag("workload_options")
 @run_flag("faults", "Faults to choose from [default: those that the system claims to tolerate].")
 @run_flag("promises")
-@click.option("--sweep", is_flag=True, help="Learn the steps of servers, and try each fault at each step.")
+@click.option(
+    "--sweep",
+    is_flag=True,
+    help=("Watch which requests or disk calls your servers make, then try each fault at each of them."),
+)
 @click.option(
     "--steps",
     type=click.Choice([MESSAGES, DISK]),
-    help="What to sweep [default: messages if SYSTEM has several roles, else calls on the disk].",
+    help=(
+        "Where --sweep injects faults [default: messages if SYSTEM has several roles, else calls on the "
+        "disk]."
+    ),
 )
 @click.option(
     "--lease",
     type=BUDGET,
     metavar="S",
-    help="Seconds that a sweep's stall has to outlast [default: those of a Redis lock, or 1].",
+    help=(
+        "Seconds until your locks expire. --sweep delays requests for longer than that [default: the "
+        "expiry of a Redis lock, or 1]."
+    ),
 )
-@click.option("--resume", is_flag=True, help="Go on with the sweep that was last cut short.")
-@click.option("--fail-fast", is_flag=True, help="Stop a sweep once a trial alone has broken a property.")
-@click.option("--every-crash", is_flag=True, help="Repeat one case, with a crash at each step in turn.")
-@click.option("--case", metavar="FILE|SEED", help="The case for --every-crash [default: a small one].")
+@click.option("--resume", is_flag=True, help="Continue the last --sweep that was interrupted.")
+@click.option("--fail-fast", is_flag=True, help="Stop --sweep at the first violation that it can repeat.")
+@click.option(
+    "--every-crash",
+    is_flag=True,
+    help=("Repeat one simulated run many times, and crash a node at another step each time."),
+)
+@click.option(
+    "--case", metavar="FILE|SEED", help=("The run that --every-crash repeats [default: a small one].")
+)
 @click.option("--guided", is_flag=True, hidden=True)
 @click.option("--keep-going", is_flag=True, help="Continue after the first violation.")
 @click.option(
@@ -296,12 +312,12 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
         return draw_case(system, bugs, int(given), limits=limits)
     case = read_replay(Path(given)).case
     if case.system not in (system, registry.find("systems", system).reference):
-        raise UsageError(f"{given} is a case of {case.system}, not of {system}.")
+        raise UsageError(f"{given} is a run of {case.system}, not of {system}.")
     for name in ("nodes", "workload", "faults"):
         if options[name] is not None:
-            raise UsageError(f"The case in {given} has its own {name}; leave out --{name}.")
+            raise UsageError(f"The run in {given} has its own {name}; leave out --{name}.")
     if limits.settings:
-        raise UsageError(f"The case in {given} has its own settings; leave out --setting.")
+        raise UsageError(f"The run in {given} has its own settings; leave out --setting.")
     if limits.workload_options:
-        raise UsageError(f"The case in {given} has its own workload options; leave out --workload-option.")
+        raise UsageError(f"The run in {given} has its own workload options; leave out --workload-option.")
     return replace(case, bugs=bugs) if bugs else case

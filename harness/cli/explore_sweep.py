@@ -93,7 +93,7 @@ def _open(options: Mapping[str, Any]) -> tuple[RealSpace, Steps]:
     if not can(system, OWN_FILES) or is_simulated(options["on"] or ""):
         raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
     if options["shrink"]:
-        raise UsageError("A sweep's findings are single trials already; leave out --shrink.")
+        raise UsageError("--sweep already reduces each failure to a single attempt; leave out --shrink.")
     if options["fail_fast"] and options["keep_going"]:
         raise UsageError("--fail-fast and --keep-going contradict each other; leave one out.")
     if options["lease"] is not None and not 0 <= options["lease"] <= MAX_LEASE_SECONDS:
@@ -102,7 +102,7 @@ def _open(options: Mapping[str, Any]) -> tuple[RealSpace, Steps]:
     space = open_space(replace(given, faults=()))
     if options["steps"] == DISK or (options["steps"] is None and len(space.system.roles) == 1):
         if options["lease"] is not None:
-            raise UsageError("--lease is for the stalls of messages; add --steps messages.")
+            raise UsageError("--lease says how long requests are delayed, so it needs --steps messages.")
         space = open_space(given)
         return space, DiskSteps(space)
     if not can(system, OWN_CLIENT):

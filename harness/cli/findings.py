@@ -43,7 +43,7 @@ in_repository_option = click.option(
     "--in-repo",
     "in_repository",
     is_flag=True,
-    help=f"Write the mark to {IN_REPOSITORY} in this checkout, so that CI gets it with your next commit.",
+    help=f"Record this in {IN_REPOSITORY} in this checkout, so that CI gets it with your next commit.",
 )
 
 
@@ -136,7 +136,9 @@ def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False)
     mark(store, name, fixed_by=commit or revision, fixed_at=now, known_until=None)
     if commit is None:
         click.echo(
-            f"Git has no commit {revision} at {folder}, so any later failure reopens the finding.", err=True
+            f"Git has no commit {revision} at {folder}, so runs with and without the fix can't be told "
+            "apart. Any later failure reopens the finding.",
+            err=True,
         )
 
 

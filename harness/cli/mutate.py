@@ -20,7 +20,15 @@ from .run_flags import run_flag
 
 @click.command()
 @click.argument("system")
-@option("--runs", "--seeds", "seeds", type=WholeNumber(1), default=200, metavar="N", help="Runs per mutant.")
+@option(
+    "--runs",
+    "--seeds",
+    "seeds",
+    type=WholeNumber(1),
+    default=200,
+    metavar="N",
+    help=("Runs for each mutant, which is your code with one small mistake."),
+)
 @time_option("Time limit per mutant, in seconds.", default=120)
 @click.option(
     "--only", multiple=True, metavar="TEXT", help="Mutate files or methods whose name contains TEXT."

@@ -151,14 +151,20 @@ accept_option = click.option(
     "--accept",
     multiple=True,
     metavar="HAZARD,...",
-    help="Go ahead despite a hazard to the running system, as a refusal names it. Repeatable.",
+    help=(
+        "Test although that may harm the running system. Give the name of the risk, from the message that "
+        "refused the test. Repeatable."
+    ),
 )
 leftover_option = click.option(
     "--name",
     "names",
     multiple=True,
     metavar="splitbrain_ID",
-    help="Also remove this data, which is not provably ours, such as an earlier release's. Repeatable.",
+    help=(
+        "Also remove the data of this name, although nothing proves that splitbrain made it, as with data "
+        "of an earlier release. Repeatable."
+    ),
 )
 
 

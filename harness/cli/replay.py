@@ -61,15 +61,21 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 
 @click.command(cls=OptionsByTopic)
 @click.argument("run", metavar="RUN|FILE", type=PATH)
-@click.option("--on", type=click.Choice(["local", "sim"]), help="The backend [default: the run's own].")
+@click.option(
+    "--on",
+    type=click.Choice(["local", "sim"]),
+    help=("Where the nodes run [default: where they ran in RUN]."),
+)
 @click.option(
     "--search", is_flag=True, help="With --on sim, search similar simulated runs for RUN's violation."
 )
-@click.option("--true-time", is_flag=True, help="Wait in true time wherever RUN skipped idle time.")
+@click.option(
+    "--true-time", is_flag=True, help=("Really wait wherever RUN moved the clocks forward with --skip-idle.")
+)
 @click.option("--kind", metavar="K", help="The kind of violation to search for [default: RUN's first].")
 @time_option("Seconds to search [default: 25 for FILE, 60 for RUN].")
 @click.option("--output", type=PATH, help="Record the failing run in this replay file.")
-@names_option("--bug", "bugs", "Seed this bug into FILE's system too.")
+@names_option("--bug", "bugs", "Switch this seeded bug on too.")
 @names_option("--without-bug", "fixed", "Leave this seeded bug out.")
 @click.option("--system", metavar="NAME", help="Fail if FILE is not a replay of this system.")
 @click.option("--revision", metavar="REV", help="Run the code that your system had in this revision.")
@@ -218,7 +224,7 @@ def _run_again(
         spec = structs.replace(spec, settings={**spec.settings, TRUE_TIME: True})
     if on is not None and on != record.spec.on:
         raise UsageError(
-            f"{directory.path} ran on {record.spec.on!r}, and its schedule can't be repeated on {on!r}; "
+            f"{directory.path} ran on {record.spec.on!r}, and its timing can't be repeated on {on!r}; "
             f"{'leave out --on.' if is_simulated(spec.on) else how_to_shrink(directory)}"
         )
     prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
@@ -227,9 +233,9 @@ def _run_again(
         one, other = record.outcome, read_record(again).outcome
         same = one is not None and other is not None and one.trace == other.trace
         click.echo(
-            f"The trace is identical to that of {directory.path}."
+            f"This run was identical to {directory.path}, step for step."
             if same
-            else f"The trace differs from that of {directory.path}: the code has changed since.",
+            else f"This run went differently from {directory.path}: the code has changed since.",
             err=True,
         )
     return verdict.exit_code

@@ -83,13 +83,14 @@ def case_to_shrink(run: Path) -> RunSpec:
     if not is_run(directory.path):
         if run.is_dir():
             raise UsageError(f"{run} is not a run directory: it has no {RUN}.")
+        if not run.exists():
+            raise UsageError(f"{run} is neither a run directory nor a replay file: it does not exist.")
         return read_replay(run).case
     spec = read_record(directory).spec
     if is_simulated(spec.on):
         return spec
     raise UsageError(
-        f"{directory.path} ran on real processes, whose schedule can't be repeated; "
-        f"{how_to_shrink(directory)}"
+        f"{directory.path} ran on real processes, whose timing can't be repeated; {how_to_shrink(directory)}"
     )
 
 
@@ -97,7 +98,7 @@ def how_to_shrink(directory: RunDirectory) -> str:
     """Advise the command that makes a real run of this system smaller. Servers can't be simulated."""
     spec, path = read_record(directory).spec, shlex.quote(str(directory.path))
     if spec.plan.trials:
-        return f"`splitbrain replay {path}` repeats its trials."
+        return f"`splitbrain replay {path}` injects the same faults at the same requests again."
     if can(resolve(spec).system, FOREIGN):
         allowed = "".join(f" {shlex.quote(word)}" for word in allowing(spec.endpoints.values()))
         return f"`splitbrain shrink {path}{allowed}` finds the faults that its violation needs."

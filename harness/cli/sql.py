@@ -56,7 +56,10 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
     "expect",
     multiple=True,
     metavar="[LEVEL=]DEFINITION",
-    help="What the verdict is about, such as repeatable-read=snapshot-isolation [default: serializable].",
+    help=(
+        "What a level of the database must guarantee, such as repeatable-read=snapshot-isolation [default: "
+        "serializable]."
+    ),
 )
 @click.option(
     "--level", "levels", multiple=True, metavar="LEVEL", help="Test only this level [default: all]."
@@ -68,11 +71,22 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
     "trials",
     type=POSITIVE,
     metavar="N",
-    help=f"Trials for each level [default: {DEFAULT_TRIALS}, unless --time-limit is given].",
+    help=(
+        f"How many interleavings of transactions to try at each level [default: {DEFAULT_TRIALS}, unless "
+        "--time-limit is given]."
+    ),
 )
-@click.option("--seed", type=COUNT, default=1, metavar="N", help="The seed of the random trials.")
+@click.option(
+    "--seed",
+    type=COUNT,
+    default=1,
+    metavar="N",
+    help=("The seed from which transactions and their interleavings are drawn."),
+)
 @click.option("--engine", metavar="NAME", help="Such as ./mine.py:Class [default: the URL's scheme].")
-@click.option("--html", type=FILE, help="Where to write the page [default: table.html beside the witnesses].")
+@click.option(
+    "--html", type=FILE, help=("Where to write the page [default: table.html in the folder of the results].")
+)
 @click.option("--clean", is_flag=True, help="Only drop the tables that a killed `splitbrain sql` has left.")
 @leftover_option
 @accept_option
@@ -99,7 +113,7 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
             engine, endpoint, named=data_names_in(options["names"]), accepted=accepted
         )
         said = "\n".join([f"Dropped {', '.join(dropped)}."] * bool(dropped) + kept)
-        said = said or f"{endpoint} has no table of ours."
+        said = said or f"{endpoint} has no table that splitbrain made."
         emit(json.dumps({"dropped": dropped, "kept": kept}) if json_output else said)
         return VALID
     if options["names"]:
@@ -176,10 +190,14 @@ def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -
     ) as database:
         lacking = sorted({spec.level, *record.trial.needs} - {*database.levels, *database.kinds})
         if lacking:
-            raise UsageError(f"{endpoint} doesn't support {lacking[0]}, which the witness needs.")
+            raise UsageError(
+                f"{endpoint} doesn't support {lacking[0]}, which the recorded transactions need."
+            )
         recording, finding = repeat(database, spec.level, record.trial, record.anomaly)
     if finding is None and recording.deviation:
-        raise UndecidedError(f"The witness did not run as planned, because {recording.deviation}.")
+        raise UndecidedError(
+            f"The recorded transactions did not run in the planned order, because {recording.deviation}."
+        )
     verdict = store_witness(store, spec, record.anomaly, recording)
     emit(json.dumps(verdict.to_json()) if json_output else render_witness_run(verdict, recording.script))
     return verdict.exit_code

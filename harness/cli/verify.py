@@ -44,7 +44,7 @@ def verify(
 ) -> int:
     """Check the proof in CERTIFICATE against the history FILE or the RUN directory that it is about.
 
-    A RUN alone has all certificates checked that its verdict rests on. The answer names what a certificate
+    Given only a RUN, it checks all certificates of that run's verdict. The answer names what a certificate
     assumes, such as the model. For a RUN this must be what the run was checked with.
 
     Exit 0: the certificate holds, so its verdict stands. 1: it does not. 2: this could not be decided within

@@ -84,6 +84,7 @@ def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
     elif never := sorted(missing_beyond_chance(tally.tried, tally.succeeded)):
         yield Doubt(
             f"No {' or '.join(never)} succeeded in {sum(tally.tried[f] for f in never):,} tries, so a bug "
-            "could have gone unseen. Let the system serve that, or choose a workload without it.",
+            "could have gone unseen. Make the system support that operation, or choose a workload without "
+            "it.",
             Cause.DID_NOT_SERVE,
         )

@@ -91,7 +91,7 @@ class Draw(NamedTuple):
 
 
 class Fault(ABC):
-    """A kind of fault, with its parameters. It can be built without arguments and keeps no state."""
+    """The base class of faults. Give each parameter a default, and keep no state on the object."""
 
     name: ClassVar[str]
     summary: ClassVar[str]
@@ -202,7 +202,7 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
     if not beyond:
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)
-    return f"{BEYOND_THE_MODEL} {system.name}: its `tolerates` doesn't list {named}."
+    return f"{BEYOND_THE_MODEL} {system.name}: it doesn't claim to survive {named} (see its `tolerates`)."
 
 
 def _implied_by(name: str) -> str | None:

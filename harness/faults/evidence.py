@@ -60,9 +60,11 @@ Judge: TypeAlias = Callable[[Sequence[Observation]], bool | None]
 
 @dataclass(frozen=True)
 class Evidence:
-    """How to observe a fault's start or end. `links` are candidates for probes, in order of preference.
+    """Says how splitbrain can see that a fault has really begun, or has really ended.
 
-    Each probe is given `within` seconds. With `counters` the link counters are read as well.
+    splitbrain sends test messages, called probes, over some of the `links`, and prefers those that come
+    first. It waits `within` seconds for each. With `counters`, it also reads how many messages each link has
+    dropped or delayed.
     """
 
     judge: Judge
@@ -136,9 +138,10 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
 
 
 def links_silent(observations: Sequence[Observation]) -> bool | None:
-    """Judge a cut: no probe over a cut link arrived during the fault, despite a sufficient timeout.
+    """Confirm that a partition worked: test messages over the cut links did not arrive in time.
 
-    A cut may be over before any probe has waited for that long. Then the messages that it met confirm it.
+    A short partition may end before a test message has timed out. In that case it counts as confirmed if it
+    stopped some of the nodes' own messages.
     """
     probes = _probes(observations, "on")
     if any(probe.outcome["arrived"] for probe in probes):
@@ -160,7 +163,7 @@ def _messages_met(observations: Sequence[Observation]) -> int | None:
 
 
 def links_alive(observations: Sequence[Observation]) -> bool | None:
-    """Judge the end of a cut: each link that was probed since carried a probe. It is never refuted."""
+    """Confirm that a partition has healed: a test message got through on each link that was tried."""
     probes = _probes(observations, "off")
     links = {probe.action for probe in probes}
     carried = {probe.action for probe in probes if probe.outcome["arrived"]}

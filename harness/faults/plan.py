@@ -160,7 +160,9 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         if self.trials and self.faults:
-            raise ValueError("trials need a quiet cluster, so a plan has either `trials` or `faults`")
+            raise ValueError(
+                "a plan has either `trials` or `faults`, since no other fault may disturb a trial"
+            )
         self._check_limits()
         uses = Counter(fault.id for fault in self.faults)
         doubled = sorted(name for name, count in uses.items() if count > 1)
@@ -237,8 +239,8 @@ def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
     sides = entry.parameters.keys() & {"shape", "groups", "links"}
     if entry.target is not None or when.node != "any" or when.skip or sides:
         raise UsageError(
-            f"{entry.id}: a chase chooses its nodes by itself; leave out `target`, `node`, `skip`, and the "
-            "sides of a partition."
+            f"{entry.id}: a fault that follows the serving node chooses its nodes by itself; leave out "
+            "`target`, `node`, `skip`, and the sides of a partition."
         )
     if when.effect == MOVED and fault.name == "partition" and not entry.parameters.get("hold"):
         raise UsageError(f'{entry.id}: a partition that waits for `{MOVED}` needs "hold": true.')

@@ -63,7 +63,11 @@ Event: TypeAlias = Invocation | Completion
 
 
 class Pending(NamedTuple):
-    """No operation now. `until` is when to ask again (nanoseconds), None for the next event."""
+    """A generator's answer if it has no operation yet.
+
+    It is asked again at the time `until`, in nanoseconds. If that is None, it is asked again when an
+    operation begins or ends.
+    """
 
     until: int | None = None
 
@@ -74,10 +78,12 @@ PENDING = Pending()
 class Context(NamedTuple):
     """The state that a generator may inspect.
 
-    Bit i of `free` and `threads` represents thread i. `threads` are those that this generator may ever use,
-    and `free` those of them with no open operation. `processes[i]` is the current process of thread i. `draw`
-    is a 64-bit number, fresh in every call, which picks among free threads. A function that needs randomness
-    may seed `random.Random` with it.
+    `threads` are the client threads that this generator may use, and `free` are those of them that are not
+    waiting for an answer. Both are bit masks, in which bit i stands for thread i. `processes[i]` is the
+    process number under which thread i appears in the history.
+
+    `draw` is a random 64-bit number, which is new in every call. If your function needs randomness, seed
+    `random.Random` with it.
     """
 
     time: int

@@ -107,8 +107,8 @@ def once(generator: Liftable) -> Generator:
 def repeat(generator: Liftable, count: int | None = None) -> Generator:
     """Do the generator's next operation `count` times (None: for ever) without advancing it.
 
-    `repeat({"f": "read"})` reads for ever. A generator that changes with each operation doesn't
-    change here: `cycle` runs it through.
+    `repeat({"f": "read"})` reads for ever. Given a sequence of operations, `repeat` gives only its first one
+    again and again. To repeat the whole sequence, use `cycle`.
     """
     endless = Repeat(lift(generator))
     return endless if count is None else Limit(endless, count)
@@ -121,14 +121,14 @@ def cycle(generator: Liftable, count: int | None = None) -> Generator:
 
 
 def until_ok(generator: Liftable) -> Generator:
-    """Go on until one of the generator's operations is ok; others may still be open then."""
+    """Give the generator's operations until one has succeeded. Others may still be in progress then."""
     return UntilOk(lift(generator), frozenset(), succeeded=False)
 
 
 def process_limit(count: int, generator: Liftable) -> Generator:
     """End the generator before it uses more than `count` distinct processes.
 
-    Since an info retires a process, this bounds how many operations stay open for ever, which is
-    what makes a history hard to check.
+    After a timeout, a client goes on under a new process number, as in Jepsen. So this also limits the number
+    of operations with an unknown outcome, which are what makes a history hard to check.
     """
     return ProcessLimit(lift(generator), count, frozenset())

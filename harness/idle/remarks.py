@@ -22,7 +22,7 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
     """Say how much time was skipped, or that skipping may tell something late from something lost."""
     if skipped := sum(skip.skipped for skip in outcome.skips):
         total, true = outcome.ended / SECOND, (outcome.ended - skipped) / SECOND
-        yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of true time."
+        yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of real time."
     if skipped and any(result.violations for result in results):
         yield (
             "The violation was found after time had been skipped. To tell whether that caused it, "

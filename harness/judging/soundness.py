@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..spec.record import Outcome, RunRecord
     from ..store.directory import RunDirectory
 
-UNFINISHED = "The controller exited before the run was finished; the history up to that point was checked."
+UNFINISHED = "splitbrain exited before the run was finished; the history up to that point was checked."
 IN_PROGRESS = "This run is still in progress; check it again when it has finished."
 
 

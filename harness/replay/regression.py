@@ -96,7 +96,8 @@ class Regression:
             return ""
         if self.result == "reproduced":
             return (
-                f"The recorded schedule no longer shows the failure, but a nearby one does (run {self.runs})."
+                "The recorded run no longer fails, but the bug is still there: a run with slightly "
+                f"different timing fails (run {self.runs})."
             )
         told = (
             f"the test was repeated {self.runs} times with small changes ({self.seeds} seeds), and "
@@ -107,9 +108,9 @@ class Regression:
         lacked = f". The closest run had {self.followed:.0%} of the recorded steps"
         lacked += f" and lacked {', '.join(self.missing)}" if self.missing else ""
         return (
-            f"The recorded scenario was not reached often enough to call the failure gone: {told}{lacked}. "
-            f"That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more time, or use "
-            "`splitbrain explore`."
+            "Nothing failed, but too few runs resembled the recorded one to call the failure gone: "
+            f"{told}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more "
+            "time, or use `splitbrain explore`."
         )
 
     @property
@@ -121,11 +122,17 @@ class Regression:
         if self.result == "not reached":
             return replace(verdict, valid="unknown", reason=self.sentence)
         if self.seeded:
-            told = f"{self.runs} runs passed with the bug {self.seeded[0]}: the file no longer triggers it."
+            told = (
+                f"{self.runs} runs passed although the seeded bug {self.seeded[0]} was on, so this replay "
+                "file no longer triggers it."
+            )
             return replace(verdict, valid="unknown", reason=told)
         passed = self.sentence
         if any(check.valid is not True for check in self.passed_checks):
-            passed += " These runs are too small for some checks that had no part in the failure."
+            passed += (
+                " Some other checks could not be decided on runs this small, but they had no part in the "
+                "failure."
+            )
         # A larger run would not mend a property that raised.
         raised = [
             Doubt(check.reason, Cause.SET_UP) for check in self.passed_checks if check.cause == Cause.SET_UP

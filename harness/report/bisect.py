@@ -53,7 +53,7 @@ def render_bisection(
         lines += ["", f"To confirm it (the first command {fails}, the second passes):"]
         lines += [f"  {command}" for command in commands(answer, replay, options)]
     elif {each.commit for each in answer.tested if each.reason} & dict(answer.suspects).keys():
-        lines += ["", "next:   read the suspects' changes, since not all of them can be run"]
+        lines += ["", "next:   read the changes of these commits, since not all of them can be run"]
     elif first != answer.good:
         lines += ["", "next:   add a longer --time-limit to narrow it down"]
     return "\n".join(lines)

@@ -102,7 +102,10 @@ def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
         yield f"Real runs spent {100 * share:.0f} % of their time under faults."
     if canaries := summary["canaries"]:
         detected = sum(each["convicted"] for each in canaries)
-        yield f"Canaries (seeded bugs that must be found): {detected} of {len(canaries)} detected."
+        yield (
+            f"Canaries (bugs that are planted to prove that the campaign can find one): {detected} of "
+            f"{len(canaries)} detected."
+        )
     bounds = [each["told"] for each in summary["bounds"] if verbose or each["state"] != "kept"]
     limits = [each for each in (*bounds, *summary["doubts"]) if each not in summary["reason"]]
     yield from limits[: None if verbose else MAX_BRIEF_LIMITS]
@@ -132,7 +135,7 @@ def rate_of(finding: Mapping[str, Any]) -> str:
     """Describe how many of a campaign's runs showed a finding, and since when."""
     here = finding["in_campaign"]
     first = finding["first"]
-    since = f"since {first['at'][:10]}" + (f" ({first['revision']})" if first["revision"] else "")
+    since = f"since {first['at'][:10]}" + (f" (commit {first['revision']})" if first["revision"] else "")
     told = "for the first time" if here["first"] else since
     replay = " and its replay" if (finding.get("nights") or [{}])[-1].get("showed") else ""
     return f"{here['runs']:,} of {plural(here['of'], 'run')}{replay}, {told}"

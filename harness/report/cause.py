@@ -105,7 +105,10 @@ def undecided(cause: Cause) -> str:
     first = [curve.shares()[0].value for curve in cause.curves.values() if curve.shares()]
     if first and min(first) > 0.5:
         return "No single event decided it: the run fails from the start, with most random seeds."
-    return "No moment stands out: allow more reruns with a longer --time-limit."
+    return (
+        "No moment was found at which the failure became inevitable. Allow more reruns with a longer "
+        "--time-limit."
+    )
 
 
 def _bars(curve: Curve, times: list[int], room: int) -> str:

@@ -31,7 +31,7 @@ class ExplorationLine(LiveLine):
     def pilots(self, seconds: float) -> None:
         """Show that the pilot runs go on, if they are slow enough to notice."""
         if seconds >= LOG_LINE_SECONDS:
-            self.say(f"{seconds:6.1f} s  pilot runs", seconds)
+            self.say(f"{seconds:6.1f} s  first runs, to find the steps at which a node can crash", seconds)
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""
@@ -154,8 +154,11 @@ def extent_in_words(extent: Mapping[str, Any]) -> str:
 
 def _states(extent: Mapping[str, Any]) -> str:
     if extent["states"] <= 1:
-        return "To see how many states a search reaches, let your nodes report their steps with `note`."
-    states = f"The runs reached {plural(extent['states'], 'state')}"
+        return (
+            "The search can't measure its coverage, since the nodes report too little. To change that, "
+            "call `self.note(...)` at their main steps."
+        )
+    states = f"The runs brought the nodes into {plural(extent['states'], 'distinct state')}"
     if not extent["late_states"]:
         return f"{states}, and no new one after run {extent['last_new_state']:,}."
     return (

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
+HEADING = "Failed runs that look alike are one finding. Each begins with its ID and its state."
 MAX_DAMAGED_LISTED = 5
 MAX_NIGHTS_LISTED = 7
 MAX_CHANGED_LINES = 60
@@ -45,7 +46,7 @@ def state_of(finding: Finding) -> str:
         "fixed": f"fixed by {remark.fixed_by}",
         "gone": f"gone since {gone_at}",
         "returned": f"returned after {after}",
-        "seeded": f"seeded: {', '.join(finding.bugs)}",
+        "seeded": f"caused by the seeded bug {', '.join(finding.bugs)}",
     }.get(finding.state, finding.state)
     if (
         night is None
@@ -66,12 +67,12 @@ def rate_of(finding: Finding) -> str:
     """Say how often a finding occurred."""
     common = finding.per_1000 >= 10
     rate = f"{finding.per_1000 / 10:.0f} %" if common else f"{number(round(finding.per_1000, 2))} in 1,000"
-    return f"{finding.runs:,} of {finding.of:,} runs ({rate})"
+    return f"{finding.runs:,} of {plural(finding.of, 'run')} ({rate})"
 
 
 def sighting(when: Sighting) -> str:
     """Say when a finding was seen, and in which revision."""
-    return when.at[:16].replace("T", " ") + (f" in {when.revision}" if when.revision else "")
+    return when.at[:16].replace("T", " ") + (f" at commit {when.revision}" if when.revision else "")
 
 
 def reproducibility(finding: Finding) -> str:
@@ -79,7 +80,7 @@ def reproducibility(finding: Finding) -> str:
     if finding.repeated is None:
         return "always (simulated)"
     shown, runs = finding.repeated
-    return "not tried again yet" if runs == 1 else f"in {shown} of {runs} runs with its seed and plan"
+    return "not tried again yet" if runs == 1 else f"in {shown} of {runs} runs with the same seed and faults"
 
 
 def story_of(replay: Path) -> str:
@@ -100,8 +101,8 @@ def rows_of(finding: Finding) -> list[tuple[str, str]]:
     rows = [
         ("state", state_of(finding)),
         ("frequency", rate_of(finding)),
-        ("first", sighting(finding.first)),
-        ("last", sighting(finding.last)),
+        ("first seen", sighting(finding.first)),
+        ("last seen", sighting(finding.last)),
         ("grouped by", finding.shape and f"the evidence ({finding.shape})"),
         ("merged with", ", ".join(finding.also)),
         ("reproduces", reproducibility(finding)),
@@ -112,10 +113,11 @@ def rows_of(finding: Finding) -> list[tuple[str, str]]:
 def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any]], store: str) -> str:
     """Return the findings of a store, first those that need attention, and the unreadable runs."""
     width = terminal_width()
-    lines: list[str] = []
+    lines = [*wrap(HEADING, width), ""] if found else []
     for each in found:
         lines += [f"{each.id}  {printable(state_of(each))}", *wrap(each.sentence, width, "    ")]
-        lines += [f"    {rate_of(each)}, last {sighting(each.last)}", f"    {printable(each.command)}", ""]
+        lines += wrap(f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}.", width, "    ")
+        lines += [f"    {printable(each.command)}", ""]
     states = Counter(each.state for each in found)
     told = ", ".join(f"{states[state]:,} {state}" for state in STATES if states[state])
     lines.append(f"{plural(len(found), 'finding')}{told and f': {told}'}.")
@@ -188,7 +190,10 @@ def changes_in_words(store: Path, finding: Finding) -> list[str]:
     lines = [f"    {printable(line)}".rstrip() for line in read_changes(file).splitlines()]
     more = [f"    {file} has {plural(len(lines) - MAX_CHANGED_LINES, 'more line')}."]
     shown = lines if len(lines) <= MAX_CHANGED_LINES else [*lines[:MAX_CHANGED_LINES], *more]
-    return ["changed in the code since the night before it showed (the bug may be older)", *shown]
+    return [
+        ("what changed in the code just before this failure first showed (the bug may be older)"),
+        *shown,
+    ]
 
 
 def as_document(finding: Finding) -> dict[str, Any]:

@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 from xml.etree import ElementTree as ET
 
+from ..errors import UsageError
+from ..store.directory import RunDirectory
 from .text import printable
 
 if TYPE_CHECKING:
@@ -82,6 +84,22 @@ def _of_verdict(verdict: Mapping[str, Any]) -> JunitCase:
     if not outcome and not all(bound["held"] for bound in verdict.get("requirements", ())):
         outcome = "failure"
     details = [str(each["summary"]) for each in verdict["violations"]]
+    name = path.name
+    if verdict.get("run") and (tested := _what_ran(Path(verdict["run"]))):
+        name, details = tested, [f"Run {verdict['run']}.", *details]
     return JunitCase(
-        str(path.parent), path.name, outcome, str(verdict["reason"]), details, float(verdict["seconds"])
+        str(path.parent), name, outcome, str(verdict["reason"]), details, float(verdict["seconds"])
     )
+
+
+def _what_ran(run: Path) -> str:
+    """Name a run by what it tested, so that a CI system recognises the same test in the next build."""
+    from ..spec.record import stored_record  # noqa: PLC0415  only a run needs it
+
+    try:
+        spec = stored_record(RunDirectory(run)).spec
+    except UsageError:
+        return ""  # its verdict says what is wrong with it
+    faults = ", ".join(sorted(spec.faults)) or "no faults"
+    bugs = f", bug {' and '.join(spec.bugs)}" if spec.bugs else ""
+    return f"{spec.workload} on {spec.on}, {faults}{bugs}, seed {spec.seed}"

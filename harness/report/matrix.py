@@ -31,7 +31,7 @@ def render_matrix(matrix: Mapping[str, Any], *, verbose: bool = False) -> str:
         title = "Coverage without a seeded bug (rules are counted in a sample of the runs):"
         limits = [title, render_table(reached, list(reached[0]))]
     elif gaps := [row["system"] for row in reached if row["never reached"] != "-"]:
-        limits = wrap(f"Some rules or milestones of {listed(gaps)} never ran; --verbose lists them.", width)
+        limits = wrap(f"Some steps of the protocol of {listed(gaps)} never ran; --verbose lists them.", width)
     commands = [f"repeat: {each['replay']}" for each in alarms if each["replay"]]
     for bug in [bug for bug, cell in cells if cell["result"] == "survived"][:1]:
         seeded = (word for name in bug["bugs"] for word in ("--bug", name))

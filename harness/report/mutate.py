@@ -35,7 +35,7 @@ def render_survivors(result: Mapping[str, Any]) -> str:
     if result["crashed"]:
         score += f" Not counted: {result['crashed']} that crashed or hung."
     if result["survived"]:
-        score += " A survivor is a bug that the search would miss, or a change that breaks no guarantee."
+        score += " A mutant that survived is either a bug that the search would miss, or a harmless change."
     if result["interrupted"]:
         score += " Interrupted: the other mutants were not searched."
     return "\n\n".join([*parts, "\n".join(wrap(score, terminal_width()))])

@@ -196,8 +196,8 @@ def what_is_needed(shrunk: Mapping[str, Any]) -> str:
     if not shrunk.get("needs"):
         return ""
     if len(shrunk["faults"]) == 1:
-        return "Without the fault it did not show."
-    return "Each of the faults matters: with any one left out, it did not show."
+        return "Without the fault, the violation did not occur."
+    return "Each of the faults matters: with any one left out, the violation did not occur."
 
 
 def which_files(shrunk: Mapping[str, Any]) -> str:
@@ -206,11 +206,11 @@ def which_files(shrunk: Mapping[str, Any]) -> str:
     if files is None:
         return ""
     if not files:
-        return "It also showed when the power cuts lost no data at all."
+        return "The violation also occurred when the power cuts lost no data at all."
     names = listed([f"`{printable(pattern)}`" for pattern in files])
     return (
-        f"It showed when only {names} could lose unsynced data, "
-        f"and in none of {CONTROL_RUNS} runs in which no file could."
+        f"The violation occurred when only {names} could lose unsynced data, and in none of {CONTROL_RUNS} "
+        "runs in which no file could."
     )
 
 

@@ -42,7 +42,7 @@ FAILURES: dict[str, Callable[[Any], str]] = {
     "operations-completed": _completed,
     "operations-overlapped": lambda seen: f"no two of the {plural(seen['of'], 'operation')} were concurrent",
     "protocol-moved": lambda seen: (
-        f"no node noted {listed([k for k, count in seen.items() if not count], 'or')}"
+        f"no node reported the event {listed([k for k, count in seen.items() if not count], 'or')}"
     ),
     "faults-took-effect": _missing("{faults}: {what}"),
     "faults-ended": _missing("{faults}: {what}"),
@@ -91,4 +91,4 @@ def availability_limit(gates: Sequence[Mapping[str, Any]]) -> str:
     if not isinstance(seen, dict) or seen.get("claimed") == seen.get("of") or "claimed" not in seen:
         return ""
     during = f"{seen['of'] - seen['claimed']} of the {seen['of']} faults" if seen["claimed"] else "the faults"
-    return f"Availability was not checked during {during}: the system need not serve requests then."
+    return f"Availability was not checked during {during}: the system does not claim to be available then."

@@ -47,7 +47,9 @@ def render_located(located: Located, *, width: int = DEFAULT_WIDTH, with_places:
     """Return the story of a failing run, where in the code it happened, and the suspicious places."""
     story = render_narrative(located.case, located.outcome, located.assessment, width=width)
     if not any(step.path for step in located.steps):
-        return f"{story}\nNo line can be named: the nodes ran no Python code of their own.\n"
+        return (
+            f"{story}\nNo faulty line can be suggested, because the nodes ran no Python code of their own.\n"
+        )
     parts = [_events(deciding(located), width), _places(located, width) if with_places else []]
     return "\n".join([story, *("\n".join([*lines, ""]) for lines in parts if lines)])
 

@@ -27,7 +27,7 @@ MARKS = {
     "!": "seen, although the level's definition forbids it",
     "d": "seen, and forbidden, but documented by the database's makers",
     "*": "forbidden by the definition, and not seen",
-    "?": "it did not repeat on a fresh table, so it has no witness",
+    "?": "seen, but not again on a fresh table, so there is no script that shows it",
 }
 
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from splitbrain.checkers.isolation.levels import SESSIONS
 from splitbrain.systems.contract import Client
 from splitbrain.systems.system import Bug, System, find_bug
 
@@ -224,6 +225,12 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
 
 
 def _level(name: str) -> str:
+    if name == SESSIONS:
+        raise UsageError(
+            f"A run can't take {name} as its consistency level. Run it without --consistency, and then use "
+            f"`splitbrain check RUN/history.jsonl --consistency {name}`. If your system never claims more, "
+            f'give its class `promises = ("{name}",)`.'
+        )
     if name not in CONSISTENCY:
         raise UsageError(
             f"A run can't be checked for the consistency level {name!r}{meant(name, CONSISTENCY)}; "

@@ -103,7 +103,7 @@ class _Cleaner:
     def remove_leftovers(self, *, named: Collection[str], live: Collection[str]) -> None:
         names: list[str] = []
         for session in list(self._sessions):
-            with self._noting_errors(session, "Looking for our data"):
+            with self._noting_errors(session, "Looking for the test's data"):
                 names += self._call(self._adapter.guest_names, session.db())
         removable, kept = triage(names, self._pulse, named=named, live=live)
         self.removal.kept += kept

@@ -70,7 +70,7 @@ def set_up(form: Callable[..., Any], sessions: Sequence[Session], call: Caller) 
     def through(first: Session) -> None:
         call(form, [each.db() for each in sorted(sessions, key=lambda each: each is not first)])
 
-    on_any(sessions, through, "Our data can't be created at {}", RIGHTS_ADVICE)
+    on_any(sessions, through, "The test's data can't be created at {}", RIGHTS_ADVICE)
 
 
 def on_any(sessions: Sequence[Session], step: Callable[[Session], None], failure: str, advice: str) -> None:

@@ -79,8 +79,8 @@ def triage(
             removable.append(data_name)
         else:
             kept.append(
-                f"Left alone, because only its name looks like ours: {some_of(own)}. If an earlier release "
-                f"has left it, add {OPTION} {data_name}."
+                "Left alone, because nothing but its name suggests that splitbrain made it: "
+                f"{some_of(own)}. If an earlier release has left it, add {OPTION} {data_name}."
             )
     return Triage(removable, kept)
 

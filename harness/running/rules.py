@@ -53,8 +53,8 @@ if TYPE_CHECKING:
     from ..verdict import Gate
 
 NOT_SEEN = (
-    "Not seen, since the system was already running: its crashes, its logs, and the single nodes behind an "
-    "endpoint."
+    "Not seen, since splitbrain did not start the system: its crashes, its logs, and the individual nodes "
+    "behind each URL."
 )
 MORE_TIME = (
     "The running system had {:g} s to recover from each fault. If it may take longer, add --recovery S."

@@ -143,7 +143,7 @@ class UndoRecord:
     def data_left(self) -> list[str]:
         """Return a sentence on the data that has still to be removed, if there is any."""
         where = " and ".join(self.endpoints)
-        return [f"Our data, named {self.pattern}, may still be at {where}."] if self.has_data else []
+        return [f"The test's data, named {self.pattern}, may still be at {where}."] if self.has_data else []
 
     def what_is_left(self) -> list[str]:
         """Return the sentences on both."""

@@ -67,7 +67,10 @@ def search_task(
         return seconds is not None and is_late()
 
     # Going on with fewer pilot runs would give each seed another case on a slower machine.
-    with time_limit(is_overdue, f"The pilot runs took more than {most:g} s: raise --time-limit."):
+    with time_limit(
+        is_overdue,
+        (f"The first runs, without a crash, took more than {most:g} s: raise --time-limit."),
+    ):
         return Task(system, bugs, limits, surveyed(system, bugs, limits).vocabulary, sample)
 
 

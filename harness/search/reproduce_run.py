@@ -79,7 +79,7 @@ def real_case(directory: RunDirectory) -> RunSpec:
     spec = read_record(directory).spec
     if is_simulated(spec.on):
         command = shlex.join(["splitbrain", "shrink", str(directory.path)])
-        raise UsageError(f"{directory.path} is already a simulated run; `{command}` minimises it.")
+        raise UsageError(f"{directory.path} is already a simulated run; `{command}` makes it smaller.")
     system = resolve(spec).system
     check_simulable(system)
     return replace(spec, on="sim", patience=3 * system.recovery, environment=USUAL)

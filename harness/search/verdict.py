@@ -79,10 +79,11 @@ def conclude_search(search: SearchResult, *, may_be_short: bool = False) -> Summ
     for campaigns and tests, whose authors choose a length that fits their suite.
     """
     kinds = ", ".join(search.by_kind())
+    runs = "1 run" if search.runs == 1 else f"{search.runs} runs"
     return conclude(
         search,
-        passed=f"No violation in {search.runs} runs.",
-        violated=f"{len(search.findings)} of {search.runs} runs violated a property: {kinds}.",
+        passed=f"No violation in {runs}.",
+        violated=f"{len(search.findings)} of {runs} violated a property: {kinds}.",
         bugs=search.task.bugs,
         doubts=_shortfalls(search, may_be_short=may_be_short),
     )
@@ -134,7 +135,10 @@ def _conclude_crashes(search: CrashSearch) -> Summary:
     """The verdict speaks of every point, so a single one that was left out or undecided is a doubt."""
     tally, doubts = search.tally, []
     if search.tried < search.points:
-        doubts.append(f"No violation at the {search.tried} of {search.points} crash points that were tried.")
+        doubts.append(
+            f"No violation, but a crash was tried at only {search.tried} of the {search.points} points at "
+            "which a node can crash."
+        )
     if tally.undecided:
         doubts.append(
             f"The runs at {len(tally.undecided)} of {search.points} crash points were inconclusive: "

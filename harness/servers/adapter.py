@@ -95,7 +95,7 @@ def maintenance(method: Method, /) -> Method: ...
 @overload
 def maintenance(*, on: Literal["any", "leader"] = ..., role: str = ...) -> Callable[[Method], Method]: ...
 def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> Any:
-    """Make a method `name(self, db)` of an adapter a fault of that name, with `-` for `_`.
+    """Turn a method of an adapter into a fault: `step_down(self, db)` becomes `--faults step-down`.
 
     The method gets a new connection to the node that the fault hits, which with `on="leader"` is the leader.
     It is called again as long as it raises or returns False. What it returns is kept as the fault's evidence.

@@ -26,7 +26,7 @@ Event = Literal["connect", "form", "ready", "leads", "restarted"]
 
 @dataclass(frozen=True)
 class ServerRole:
-    """`count` nodes that are launched alike. What is None is taken from the adapter's attribute."""
+    """A kind of node, and how many there are. An option that you leave out is taken from the adapter."""
 
     count: int = 1
     _: KW_ONLY
@@ -110,7 +110,7 @@ def roles_of(system: type[Servers]) -> dict[str, ServerRole]:
 
 
 def hook(event: Event, /, *, role: str = "") -> Callable[[Method], Method]:
-    """Give a role its own `connect`, `form`, `ready` or `leads`, as the clients' role has.
+    """Mark a method as the `connect`, `form`, `ready` or `leads` of one role, such as the workers.
 
         @hook("ready", role="worker")
         def worker_is_ready(self, node):
@@ -182,11 +182,12 @@ def fault(
     *, role: str = ..., stopped: bool = ..., damages: bool = ...
 ) -> Callable[[CommandMethod], FaultMethod]: ...
 def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damages: bool = False) -> Any:
-    """Make a method `name(self, node)` a fault of that name, with `-` for `_`. It returns a command.
+    """Turn a method that returns a command into a fault: `drop_index(self, node)` becomes `drop-index`.
 
-    The command is run on the fault's target, as the server is. With `stopped` the node is killed before, and
-    started again when the fault ends. With `damages` it may then refuse to run, as on a bad disk. Mark
-    another method with `@name.undo`, and its command is run when the fault ends.
+    The command runs on the node that the fault hits, in the same environment as the server. With
+    `stopped=True`, the node is killed first, and is started again when the fault ends. If the command harms
+    the node's data, add `damages=True`: it is then no violation if the server refuses to start. To run a
+    second command when the fault ends, mark another method with `@name.undo`.
 
     The command has to exit with status 0 within 25 s, or the fault counts as having had no effect. Any
     process that it leaves running is killed when the fault ends. The undo runs even if splitbrain is killed.

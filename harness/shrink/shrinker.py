@@ -51,14 +51,14 @@ class Pass(NamedTuple):
 
 
 PASSES = (
-    Pass("tail", remove.tail),
+    Pass("the end of the run", remove.tail),
     Pass("preemption", remove.preemption),
     Pass("one partition", isolate.one_partition),
     Pass("network conditions", remove.conditions),
-    Pass("evidence", remove.evidence),
-    Pass("tail", remove.tail),
+    Pass("operations outside the proof", remove.evidence),
+    Pass("the end of the run", remove.tail),
     Pass("faults", remove.faults),
-    Pass("operations by thread", thinning("operations", attrgetter("thread"))),
+    Pass("operations by client", thinning("operations", attrgetter("thread"))),
     Pass("operations by key", thinning("operations", lambda operation: repr(operation.key))),
     Pass("operations", remove.single_operations),
     Pass("nodes", remove.nodes),
@@ -72,7 +72,7 @@ TIDYING = (
     Pass("gaps", simplify.gaps),
     Pass("faults' details", simplify.plain_faults),
     Pass("crash points' details", simplify.plain_crash_points),
-    Pass("operations with what counts them", simplify.counted),
+    Pass("operations that trigger a fault", simplify.counted),
     Pass("operations' details", simplify.plain_operations),
     Pass("round times", simplify.round_times),
     Pass("seed", remove.seeds),

@@ -81,9 +81,9 @@ class Divergence:
         start = max(0, next(differing) - SHOWN_CHARS // 2)
         here, there = (_excerpt(entry, start) for entry in (self.here, self.there))
         return (
-            f"The same case ran differently a second time, first at step {self.step}, "
-            f"{self.time / 1e9:.6f} s, on {self.node or 'no node'}:\n"
-            f"  one run:   {here}\n  the other: {there}\n{self.hint}"
+            f"The same simulated test ran differently a second time, first at step {self.step}, "
+            f"{self.time / 1e9:.6f} s, on {self.node or 'no node'}:\n  one run:   {here}\n  the other: "
+            f"{there}\n{self.hint}"
         )
 
 

@@ -138,7 +138,10 @@ class RunKeywords(TypedDict, total=False):
         float | str | None,
         Option(
             "S",
-            "About how many seconds a long fault or gap lasts [default: what SYSTEM needs to recover].",
+            (
+                "About how many seconds a long fault lasts, and a long pause between faults [default: what "
+                "SYSTEM needs to recover]."
+            ),
             TIME,
         ),
     ]
@@ -152,7 +155,11 @@ class RunKeywords(TypedDict, total=False):
     ]
     bugs: Annotated[
         Sequence[str] | None,
-        Option("NAME", "Seed a bug into the system, from `splitbrain bugs`.", repeated="--bug"),
+        Option(
+            "NAME",
+            ("Switch on a bug that was planted in the system, from `splitbrain bugs`."),
+            repeated="--bug",
+        ),
     ]
     consistency: Annotated[
         str | None,
@@ -225,7 +232,7 @@ class RunKeywords(TypedDict, total=False):
         Sequence[str] | None,
         Option(
             "PATTERN,...",
-            "Files that power cuts leave alone, to get past a bug that is known.",
+            "Files that lose no data in a power cut, so that a known bug doesn't hide others.",
             is_setting=True,
         ),
     ]
@@ -233,7 +240,10 @@ class RunKeywords(TypedDict, total=False):
         float | str | None,
         Option(
             "DURATION",
-            "Give a late job or recovery this long, such as 2h, and skip the time in which all nodes sleep.",
+            (
+                "Wait up to this long, such as 2h, for a job or a recovery, and move the clocks forward "
+                "whenever all nodes sleep."
+            ),
             is_setting=True,
         ),
     ]
@@ -250,12 +260,20 @@ class RunKeywords(TypedDict, total=False):
         str | None,
         Option("COMMAND", "A shell command that must pass at the end of a run with --load.", is_setting=True),
     ]
-    without: Annotated[Sequence[str] | None, Option("SERVICE,...", "Services to leave out.", is_setting=True)]
+    without: Annotated[
+        Sequence[str] | None,
+        Option("SERVICE,...", ("Services of the compose file to leave out."), is_setting=True),
+    ]
 
     # A system that is already running.
     at: Annotated[
         str | Sequence[str] | None,
-        Option("URL", "An endpoint of a system that is already running.", repeated="--at", is_setting=True),
+        Option(
+            "URL",
+            ("The URL of a node of a system that is already running."),
+            repeated="--at",
+            is_setting=True,
+        ),
     ]
     begin: Annotated[
         dict[str, str] | None,
@@ -270,7 +288,7 @@ class RunKeywords(TypedDict, total=False):
         dict[str, str] | None,
         Option(
             "NAME=COMMAND",
-            "The command that ends that fault. It always runs.",
+            "The command that ends a fault of --begin. It runs even after an error.",
             repeated="--end",
             is_setting=True,
         ),
@@ -279,14 +297,18 @@ class RunKeywords(TypedDict, total=False):
         dict[str, str] | None,
         Option(
             "NAME=COMMAND",
-            "A command whose output that fault changes, as evidence of its effect.",
+            "A command whose output changes during a fault of --begin, which shows that the fault worked.",
             repeated="--probe",
             is_setting=True,
         ),
     ]
     commands: Annotated[
         str | os.PathLike[str] | dict[str, dict[str, Any]] | None,
-        Option("FILE", "A TOML file with such faults.", is_setting=True),
+        Option(
+            "FILE",
+            ("A TOML file that defines faults, in place of --begin, --end and --probe."),
+            is_setting=True,
+        ),
     ]
     recovery: Annotated[
         float | None,
@@ -302,7 +324,10 @@ class RunKeywords(TypedDict, total=False):
         str | Sequence[str] | None,
         Option(
             "HAZARD,...",
-            "Go ahead despite a hazard to the running system, as a refusal names it.",
+            (
+                "Test although that may harm the running system. Give the name of the risk, from the "
+                "message that refused the test."
+            ),
             repeated="--accept",
             is_setting=True,
         ),

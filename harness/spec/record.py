@@ -173,8 +173,8 @@ def stored_record(directory: RunDirectory) -> RunRecord:
         return from_json(RunRecord, directory.read(RUN), str(directory.path))
     if is_sql_witness(directory.path):
         raise UsageError(
-            f"{directory.path} is a witness of `splitbrain sql`, which has no cluster or faults. It can be"
-            " checked, verified, reported as a page and replayed."
+            f"{directory.path} holds an anomaly that `splitbrain sql` found, and has no cluster or faults. "
+            "It can be checked, verified, reported as a page and replayed."
         )
     if not path.is_file():
         inside = next(directory.path.glob("latest"), None) or next(directory.path.glob("*/latest"), None)

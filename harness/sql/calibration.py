@@ -37,8 +37,8 @@ def calibrate(database: Database) -> None:
         )
         if database.most_open < MAX_TRANSACTIONS:
             database.remarks.append(
-                f"{side.endpoint} lets only {database.most_open} of our transactions be open at a time, as a "
-                f"small pool of connections does. Trials need {MAX_TRANSACTIONS}."
+                f"{side.endpoint} lets only {database.most_open} of our transactions be open at a time, as "
+                f"a small pool of connections does. The test needs {MAX_TRANSACTIONS}."
             )
             return
     database.blocking.query = _query_for_blocked(database, level)

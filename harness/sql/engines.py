@@ -32,7 +32,8 @@ WAL_BYTES = slice(18, 20)
 class Engine:
     """How to reach a database and begin a transaction. Only `name` and `connect` are required.
 
-    Each level and each kind of statement is tried once, and left out if the database refuses it.
+    Before the test, splitbrain tries each isolation level and each kind of SQL statement once. It leaves out
+    those that the database refuses.
     """
 
     name: ClassVar[str]

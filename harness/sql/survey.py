@@ -144,8 +144,8 @@ class Column:
         if self.untried:
             return result(
                 "unknown",
-                f"{self.level} had only {self.trials} trials, and it takes {self.required} to try the"
-                " shape of each anomaly once.",
+                f"{self.level} had only {self.trials} trials, and it takes {self.required} to try each "
+                "anomaly once.",
             )
         if not self.contended:
             return result("unknown", f"At {self.level} no two transactions committed, so nothing was tested.")

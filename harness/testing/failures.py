@@ -24,8 +24,9 @@ class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not
 class ViolationFound(SimulationFailure):
     """A property was violated. The text is the story of the run, and where its replay file is.
 
-    `kinds` are the kinds of violation ("LIN"), `seed` that of the run that was found, None for a
-    replay, `narrative` the account of the shrunk run, `path` its replay file.
+    `kinds` lists the codes of the violations, such as "LIN" for "not linearizable". `seed` is the seed of the
+    failing run, or None after a replay. `narrative` tells the shrunk run step by step, and `path` is the file
+    from which you can replay it.
     """
 
     def __init__(
@@ -51,7 +52,7 @@ class NotLinearizable(NotConsistent):
 
 
 class NotDeterministic(SimulationFailure):
-    """The same case ran differently twice, so that nothing that is found can be repeated.
+    """The same simulated run went differently the second time, so a failure could not be repeated.
 
     `divergence` is the first step in which the two runs differ. It is None if only their verdicts do.
     """

@@ -64,8 +64,9 @@ def assert_linearizable(
 ) -> CheckResult:
     """Fail unless a history is linearizable. The arguments are those of `assert_consistent`.
 
-    `initial` is the initial state of each object, by default that of the model. Of a run, only the history
-    is checked: `assert_consistent` also asks for its other properties and its sanity checks.
+    `initial` is the value with which each key begins, if that is not the model's usual one. If you pass the
+    folder of a run, only its history is checked. To require its other properties and its sanity checks too,
+    use `assert_consistent`.
 
     Returns:
         The result of the check, with its certificate.

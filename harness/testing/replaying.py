@@ -48,11 +48,12 @@ def replay(
 ) -> Replayed:
     """Run a replay file again, and fail if a property is still violated.
 
-    The file names its system. `tested` is run in its place, if it is given, and `bugs` in place of the
-    file's seeded bugs: `replay("forget-vote.json", bugs=())` checks that the system passes without the bug.
+    The replay file says which system to run, and with which seeded bugs. To run another system, pass it as
+    `tested`. To change the bugs, pass `bugs`: `replay("forget-vote.json", bugs=())` checks that the system
+    passes without the bug.
 
-    If the code has changed and the recorded case passes, runs near it are searched, for at most `seconds`
-    (25 by default).
+    After a change to your code, the recorded run may pass by luck. So similar runs are then tried too, for at
+    most `seconds`, which is 25 by default.
 
     Raises:
         ViolationFound: a property is violated; the text describes the run.

@@ -61,9 +61,10 @@ SHRINK_SECONDS = 5.0
 class Simulation:
     """Statistics of the runs of a passing test. `virtual` is seconds of simulated time.
 
-    `outcomes` counts operations as ok, fail or info. `milestones` counts the runs that reached each of the
-    system's milestones or signs of progress, for further assertions: `assert result.milestones["elected"]`.
-    `extent` is the search coverage, as in `explore --json`. Printing the result describes it in words.
+    `outcomes` says how many operations ended as ok, fail and info. `milestones` says in how many runs each
+    event occurred that the system lists in its `milestones` or `progress`. So
+    `assert result.milestones["elected"]` makes sure that some run had an election. `extent` says how much the
+    search covered, as in `explore --json`. Print the result to get all this in words.
     """
 
     runs: int = 0
@@ -96,9 +97,9 @@ def simulate(
 ) -> Simulation:
     """Simulate a system under faults, a run for each seed, and fail at the first violation.
 
-    Each seed draws new operations, network, disks, clocks, faults and crash points. Each run is checked for
-    linearizability by the workload's model, for the system's own invariants, that no node raises, and that
-    the system serves while it is healthy.
+    Each seed gives a run with other operations, faults and timing. In every run, the history must be
+    linearizable and the system's own properties must hold. No node may raise an exception, and the system
+    must answer while enough nodes are healthy.
 
     Args:
         tested: a class that follows the node contract, a system, or the name of one ("raft").

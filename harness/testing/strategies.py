@@ -227,8 +227,8 @@ def _script(
 def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulation:
     """Run a case, check it as `simulate` does, and return its statistics.
 
-    A case that proves nothing, because no operation succeeded or a check was not decided, is rejected:
-    Hypothesis doesn't count it, and fails the test if it finds too few others.
+    A run proves nothing if no operation succeeded, or if a check was not decided. Hypothesis then discards
+    that example, as with `assume(False)`, and fails the test if too few examples remain.
 
     Args:
         case: drawn from `cases`.

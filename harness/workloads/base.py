@@ -58,8 +58,9 @@ WITHOUT_SESSIONS = frozenset(
 class Workload(ABC):
     """Operations to run, described by class attributes and made by `generator`.
 
-    `functions` are the kinds of operations that it attempts. A sanity check requires that each was attempted
-    during a fault. `options` are the names and defaults of what can be set.
+    List the kinds of operation that it sends in `functions`. A run is UNKNOWN unless each of them was tried
+    during a fault. `options` has the names and the defaults of what users can change with
+    `--workload-option`.
     """
 
     name: ClassVar[str]

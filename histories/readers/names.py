@@ -20,7 +20,7 @@ MAPPABLE = (
 
 
 class Names(NamedTuple):
-    """A reading, or its short form: `fields` as in `--map`, `words` as in `--rename`, and so on."""
+    """Says what the names in a log mean: `fields` is like `--map`, and `words` like `--rename`."""
 
     fields: Mapping[str, str] = {}
     words: Mapping[str, str] = {}

@@ -6,8 +6,9 @@ The clocks follow a time server (Cristian 1989).
 
 1. A node keeps asking the time server. An answer may be wrong by half of its round trip, and by more as the
    node's clock drifts. The node keeps the answer with the smallest such error.
-2. A timestamp exceeds both the previous one and the one that the client brings. If one of those lies in the
-   future, the node keeps that time and raises a counter, until its own clock has caught up.
+2. A new timestamp must be greater than the node's previous one, and than the one in the client's request. If
+   either is ahead of the node's clock, the node reuses that time with a higher counter, until its own clock
+   has caught up.
 3. Each answer states its error. Above one second, the node refuses.
 4. The node notes on disk which timestamps it may give out in the next 200 ms, so that it repeats none after a
    restart.

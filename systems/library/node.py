@@ -34,8 +34,9 @@ FIRST_PID = 5_000_000
 class Library(Node, External):
     """A `Node` whose handlers may call a library that reads clocks, draws random numbers and writes files.
 
-    During a step, `time`, `random` and `os.urandom` are the node's own. Create the library's objects in
-    `started`: `setup` runs before the first step.
+    While the node handles an event, the modules `time` and `random` and the function `os.urandom` give it the
+    node's own time and randomness. That is not yet so in `setup`, so create the library's objects in
+    `started`.
     """
 
     packages: ClassVar[tuple[str, ...]] = ()

@@ -1,11 +1,12 @@
 """The view service replicated by Raft, so that it survives the loss of a machine.
 
-All its members watch the storage servers, and their leader decides. A decision is a log entry, and a stale
-one changes nothing, so two leaders can't name two primaries for one view.
+All nodes of the view service watch the storage servers, and their Raft leader decides which is the primary.
+Each decision goes through Raft's log, and is ignored if a newer one came first. So an old and a new leader
+can't appoint two primaries at once.
 
     splitbrain run primary-backup-on-raft
 
-A view change is a log entry, so a deposed leader can't name a primary. Client operations never touch Raft.
+Raft is used only to choose the primary and the backup. The clients' reads and writes don't go through it.
 
 Runs are checked for linearizability and Raft's invariants. It has no seeded bugs of its own.
 """

@@ -15,7 +15,7 @@ method that cites its section of the paper.
 
 Runs are checked for linearizability, and for the safety properties of the Raft paper, such as that a term has
 only one leader. The system has to answer within 3 s while a majority is connected. The seeded bugs
-`commit-old-term` and `no-leader-noop` show only together.
+`commit-old-term` and `no-leader-noop` cause a failure only if you switch both on.
 
 For maintainers: a server is one object, `RaftNode`. Its class is assembled from one class for each part of
 the protocol, and all of them share its state. A part inherits from those whose methods it calls:

@@ -10,8 +10,8 @@ The map of the shards is replicated too.
    that an old copy which arrives late is recognised.
 4. A shard takes its record of answered requests along, so a client's retry has no second effect.
 
-Runs are checked for linearizability, one owner for each shard, balanced placement, and Raft's invariants in
-every group.
+Runs are checked for linearizability, and for Raft's invariants in every group. No shard may be served by two
+groups at once, and the groups must have about equally many shards.
 """
 
 from .system import ShardedKv

@@ -140,7 +140,9 @@ def test_a_sometimes_that_never_held_is_not_covered_and_no_violation(node):
     result, notes = judged(node, *calls, "send_event('tick', {'n': 1})")
     assert result.valid is True
     assert coverage_of(notes) == {"paid": True, "ran": True, "retried": False}
-    assert remarks_on_events(notes) == ['Assertions not covered: "retried".']
+    assert remarks_on_events(notes) == [
+        'The run never reached or satisfied these assertions in your code: "retried".'
+    ]
     assert [note.kind for note in notes["n1"] if note.kind != "assertion"] == ["setup-complete", "tick"]
 
 

@@ -163,7 +163,7 @@ def test_a_history_that_tests_nothing_is_undecided(words, operations):
 def test_a_kind_of_operation_that_never_succeeded_is_named(never, operations):
     verdict = splitbrain.check(in_turn(*operations))
     assert verdict.valid is True
-    assert f"Never completed with ok: {never} (1 tried)." in verdict.remarks
+    assert f"These kinds of operation never succeeded: {never} (1 tried)." in verdict.remarks
 
 
 def test_a_counter_of_jepsen_that_was_never_read_keeps_its_verdict_and_says_so():

@@ -44,7 +44,7 @@ def night(tmp_path):
 def test_a_loss_of_throughput_is_missed_and_a_small_one_is_not(night):
     first, summary = night(0, 500)
     assert summary["exit_code"] == 0
-    assert "has no baseline yet" in summary["bounds"][0]["told"]
+    assert "has no earlier campaign" in summary["bounds"][0]["told"]
     assert keep_baseline(first, renew=False)
     assert night(1, 480)[1]["exit_code"] == 0
     _, summary = night(2, 300)

@@ -84,7 +84,10 @@ def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
 
 def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
     summary = conclude(BOTH, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
-    assert (summary["exit_code"], "Their runs also had LIVE" in summary["reason"]) == (0, True)
+    assert (summary["exit_code"], ("The runs of the known findings also had LIVE") in summary["reason"]) == (
+        0,
+        True,
+    )
 
 
 def test_nothing_is_green_while_the_canary_lives(conclude):
@@ -137,7 +140,7 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
     plan = "".join(KNOWN.format(what=f'finding = "{name}"', until="2026-11-21") for name in names)
     summary = conclude(run, plan=plan)
     assert (summary["exit_code"], len(summary["findings"])) == (code, 2)
-    assert ("1 of 1 runs failed" in summary["reason"]) == bool(code)
+    assert ("1 of 1 run failed" in summary["reason"]) == bool(code)
 
 
 def test_a_fixed_finding_that_returns_is_not_excused_by_the_plan(conclude):
@@ -205,7 +208,7 @@ def test_real_runs_and_those_that_showed_their_seeded_bug_are_never_too_few(conc
 def test_the_page_says_how_far_a_test_looked(conclude):
     summary = conclude({**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)})
     section = render_campaign_page(summary).partition("Extent of the search")[2]
-    assert "3 nodes in 1 run, 5 nodes in 1 run. The runs reached 3 states." in section
+    assert "3 nodes in 1 run, 5 nodes in 1 run. The runs brought the nodes into 3 distinct states." in section
     assert "It had 2 runs, which are too few" in section
 
 

@@ -277,7 +277,7 @@ def test_a_server_that_names_no_package_is_warned_of(tmp_path, capsys):
     assert main(["init", "mine.py"]) == 0
     [name] = re.findall(r"class (\w+)\(Servers", (tmp_path / "mine.py").read_text())
     assert main(["ci", "github", f"./mine.py:{name}", "--install", "here"]) == 0
-    assert "names no `packages`; install or build it with --setup" in capsys.readouterr().err
+    assert "lists no Debian `packages`; install or build it with --setup" in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -70,6 +70,8 @@ def test_a_list_is_reached_in_each_way(words, capsys):
         ("list", "Say what to list: systems,"),
         ("run raft --faults slow:delay=0.25", "pass that with --plan"),
         ("run kv --consistency serialisable", "did you mean serializable?"),
+        ("run kv --consistency session-guarantees", "history.jsonl --consistency session-guarantees"),
+        ("shrink store/kv/none", "is neither a run directory nor a replay file"),
         ("run kv --junit no/out.xml", "there is no folder"),
     ],
 )
@@ -83,7 +85,8 @@ def test_runs_take_the_next_seeds_and_are_each_a_junit_case(capsys):
     assert main(["run", *KV, "--faults=none", "--runs=2", "--junit=out.xml", "--json"]) == 0
     runs = [json.loads(line)["run"] for line in capsys.readouterr().out.splitlines()]
     assert [run[-2:] for run in runs] == ["-1", "-2"]
-    assert ET.parse("out.xml").getroot().get("tests") == "2"
+    names = [case.get("name") for case in ET.parse("out.xml").iter("testcase")]
+    assert names == ["kv on sim, no faults, seed 1", "kv on sim, no faults, seed 2"]
 
 
 @pytest.mark.parametrize("words", [("run", *KV), ("explore", "kv", "--jobs=1")], ids=["run", "explore"])

@@ -281,7 +281,7 @@ def test_a_run_is_judged_and_replayed_on_another_machine_by_the_code_that_it_hol
     assert judged(moved)[0] == 0, "what was allowed once is remembered"
     again = splitbrain("replay", moved)
     assert again.code == 0
-    assert "The trace is identical" in again.err
+    assert "This run was identical" in again.err
 
 
 @pytest.mark.slow

@@ -110,12 +110,12 @@ def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_by
     assert (second.run / "history.jsonl").read_bytes() == (first.run / "history.jsonl").read_bytes()
     traces = [read_record(RunDirectory(run)).outcome.trace for run in (first.run, second.run)]
     assert traces[0] == traces[1]
-    assert f"The trace is identical to that of {first.run}." in second.err
+    assert f"This run was identical to {first.run}, step for step." in second.err
     record = read_record(RunDirectory(first.run))
     write_record(
         RunDirectory(first.run), replace(record, outcome=replace(record.outcome, trace="of older code"))
     )
-    assert "The trace differs" in splitbrain("replay", first.run).err
+    assert "This run went differently" in splitbrain("replay", first.run).err
     shrunk = splitbrain("shrink", first.run, "--runs", 150)
     assert shrunk.code == 1
     assert (first.run / "shrunk-LIN.json").exists()

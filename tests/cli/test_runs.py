@@ -171,7 +171,7 @@ def test_after_a_killed_controller_no_process_is_left_and_its_run_can_be_judged(
     judged = splitbrain("check", directory)
     assert judged.code == 2
     assert "ran-to-its-end" in judged.failed_gates
-    assert judged.verdict["reason"].startswith("The controller exited before the run was finished")
+    assert judged.verdict["reason"].startswith("splitbrain exited before the run was finished")
 
 
 BROKEN = """

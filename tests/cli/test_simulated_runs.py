@@ -38,7 +38,10 @@ def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
 def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
     shared_run, splitbrain, tmp_path
 ):
-    said = "beyond the fault model of primary-backup: its `tolerates` doesn't list clock-skew."
+    said = (
+        "beyond the fault model of primary-backup: it doesn't claim to survive clock-skew (see its "
+        "`tolerates`)."
+    )
     few = ("primary-backup", "--faults", "clock-skew")
     valid = shared_run(*few, "--on", "sim", "--time-limit", 5, "--seed", 1, "--rate", 30)
     assert valid.code == 0
@@ -50,7 +53,9 @@ def test_every_verdict_names_faults_that_the_system_does_not_promise_to_survive(
     again = splitbrain("replay", found.verdict["violations"][0]["file"])
     assert again.code == 1
     for ended in (found, again):
-        assert ended.verdict["reason"].endswith("kv: its `tolerates` doesn't list lost-sync.")
+        assert ended.verdict["reason"].endswith(
+            "kv: it doesn't claim to survive lost-sync (see its `tolerates`)."
+        )
     tolerated = shared_run("kv", "--on", "sim", "--time-limit", 8, "--seed", 1, "--rate", 20)
     assert "`tolerates`" not in tolerated.verdict["reason"]
 

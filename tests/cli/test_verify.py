@@ -99,8 +99,8 @@ def test_the_answer_names_what_the_certificate_assumes(nil_read, capsys):
     capsys.readouterr()
     assert main(["verify", str(proof), str(history)]) == 0
     assert " ".join(capsys.readouterr().out.split()).endswith(
-        "Assumed: model kv, initial value null, one object for each key, --nil-reads any,"
-        " --failed-cas ignored."
+        "Assumed: each key follows the model kv, and begins as null; a read of null is always legal "
+        "(--nil-reads any)."
     )
     assert main(["verify", str(proof), str(history), "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["assumed"] == {
@@ -132,7 +132,7 @@ def test_a_certificate_that_assumes_something_else_than_its_run_is_refused(nil_r
     assert main(["verify", str(proof), str(run_of(history, "kv"))]) == 1
     told = " ".join(capsys.readouterr().out.split())
     assert 'REFUSED The certificate assumes --nil-reads "any", but the run was checked with --nil' in told
-    assert "says nothing about the history. next: splitbrain check" in told
+    assert "the history may be valid or not. next: splitbrain check" in told
 
 
 def test_a_certificate_cannot_give_a_key_of_a_run_another_initial_value(run_of, tmp_path, capsys):

@@ -41,7 +41,7 @@ def test_every_file_that_lost_data_before_a_violation_is_listed_and_none_is_blam
     told = " ".join(last_strike(CUTS, [violation("LIN", 5)], build_history([]))["lost"])
     assert all(f"`{name}`" in told for name in ("FORMAT", "a", "b", "c", "spool-*"))
     assert "later" not in told
-    assert "No trial has shown" in told
+    assert "It is not known yet" in told
 
 
 def test_once_a_trial_has_found_the_file_only_its_loss_is_told():

@@ -418,8 +418,8 @@ def test_each_kind_that_is_excused_is_accounted_for(history, records, said):
     assert all(gate.held for gate in found)
     assert remarks_on_gaps(found) == [
         (
-            f"Some operations were too rare to be tested everywhere: {said}. To test them, raise --rate and "
-            "--concurrency."
+            f"Some kinds of operation were not tested under every fault: {said}. To test them, raise --rate "
+            "and --concurrency."
         )
     ]
 
@@ -529,7 +529,13 @@ def test_the_faults_that_ended_are_counted_and_the_others_named():
         ({}, "it had no effect"),
         ({"fault": "pause"}, "it had no effect"),
         ({"fault": "partition", "lost": ()}, "it had no effect"),
-        ({"fault": "partition"}, "it had no effect on n1; if they are idle, aim it: --faults partition@ROLE"),
+        (
+            {"fault": "partition"},
+            (
+                "it had no effect on n1; if they send nothing, aim it at other nodes with --faults "
+                "partition@ROLE"
+            ),
+        ),
         ({"fault": "partition", "took_effect": None}, "its effect could not be observed"),
     ],
 )

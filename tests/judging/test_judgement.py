@@ -42,7 +42,7 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
     assert passed.valid is True
     assert passed.remarks == [
         (
-            "Some operations were too rare to be tested everywhere: no write was tried during kill-5. "
+            "Some kinds of operation were not tested under every fault: no write was tried during kill-5. "
             "To test them, raise --rate and --concurrency."
         )
     ]
@@ -85,8 +85,8 @@ def test_standbys_do_not_count_against_availability_but_are_named():
     assert passed.remarks == [
         "Not tested: n2 and n3 never served a request, as is normal only for a standby.",
         (
-            "Some operations failed when the system should have served, but that is no violation: 160 went "
-            "to a node that seems to be a standby, since others served."
+            "Some operations failed when the system should have been available, but that is no violation: "
+            "160 went to a node that seems to be a standby, since others served."
         ),
     ]
 
@@ -123,7 +123,7 @@ def test_kills_of_a_worker_that_was_still_starting_test_nothing():
     assert failed_gates(story(20))["faults-took-effect"]["missing"].keys() == {"kill-5", "kill-9"}
     assert verdict(story(4, 20)).valid is True
     assert (
-        "kill-9 tested nothing, unlike others of its kind: it found w1 not at work."
+        "kill-9 tested nothing, although other faults of its kind did: w1 had not been working when it came."
         in verdict(story(4, 20)).remarks
     )
     assert misses(story(5, 8)) == {}
@@ -193,7 +193,7 @@ def test_an_idle_worker_is_named_once_and_only_if_there_were_jobs():
     story = facts(SOUND, jobs={"w1": [1, 2]}, **DRAIN)
     assert (
         verdict(story).reason
-        == "w1 ended no job after 2.0 s. In a drain of 20.0 s after the faults, other workers ended 0."
+        == "w1 finished no job after 2.0 s. In the 20.0 s after the faults, other workers finished 0."
     )
     assert not verdict(story, CheckResult("workers-recover", "unknown", "notes", "")).violations
     assert outcome(judge_workers(facts(jobs={"w1": [1]}, **DRAIN))) == "did-not-serve"
@@ -201,8 +201,8 @@ def test_an_idle_worker_is_named_once_and_only_if_there_were_jobs():
 
 def test_the_jobs_of_other_workers_count_from_the_start_of_the_drain():
     (doubt,) = judge_workers(facts(SOUND, jobs={"w1": [1, 2, 3, 4], "w2": [1, 9, 10, 11]}, **DRAIN))
-    assert doubt.sentence.startswith("w1 ended no job after 4.0 s.")
-    assert "other workers ended 2." in doubt.sentence
+    assert doubt.sentence.startswith("w1 finished no job after 4.0 s.")
+    assert "other workers finished 2." in doubt.sentence
 
 
 def test_a_starved_machine_excuses_a_late_job_and_no_wrong_answer():
@@ -270,7 +270,7 @@ def test_damage_excuses_a_late_job_only_if_none_has_ended_since():
 
 def test_a_standby_that_has_taken_over_is_not_named_among_the_idle_workers():
     (doubt,) = judge_workers(facts(SOUND, jobs={"w1": [1], "w2": [1], "w3": [11]}, **DRAIN))
-    assert doubt.sentence.startswith("w1 and w2 ended no job")
+    assert doubt.sentence.startswith("w1 and w2 finished no job")
 
 
 def test_a_verdict_does_not_vouch_for_children_that_it_could_not_see():

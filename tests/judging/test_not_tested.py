@@ -101,7 +101,7 @@ def test_a_run_that_is_only_for_safety_owes_no_service_and_says_so():
     assert any(check.valid is False for check in judge_facts(facts(*attempts)).checks)
     judgement = judge_facts(facts(*attempts, is_safety_only=True))
     assert all(check.valid for check in judgement.checks)
-    assert any("whether the system keeps serving" in remark for remark in judgement.remarks)
+    assert any("whether the system stays available" in remark for remark in judgement.remarks)
 
 
 @pytest.mark.parametrize(("name", "is_owed"), [("lossy", False), ("kill", True)])

@@ -124,7 +124,9 @@ def without_failover(**more):
 
 def test_service_is_owed_under_a_fault_once_the_time_to_recover_is_over():
     (doubt,) = judge_rates(without_failover())
-    assert doubt.sentence.startswith("The system did not serve as it claims during kill-5: 60 of 60")
+    assert doubt.sentence.startswith(
+        "The system was not available, as it claims to be, during kill-5: 60 of 60"
+    )
     gates = {gate.gate: gate.held for gate in judge_facts(without_failover()).gates}
     assert not gates["served-during-faults"]
 
@@ -149,8 +151,8 @@ def test_a_pass_says_which_failures_it_excused():
     hiccup = asked("n1", 20.05, 20.5, "fail", "read")
     assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), *late, hiccup)) == [
         (
-            "Some operations failed when the system should have served, but that is no violation: 8 went to "
-            "a node that was slow to come back; 1 came at no higher rate than before the faults."
+            "Some operations failed when the system should have been available, but that is no violation: "
+            "8 went to a node that was slow to come back; 1 came at no higher rate than before the faults."
         )
     ]
     assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), busy(ALL, 6, 41))) == []

@@ -118,9 +118,7 @@ def test_a_finding_is_new_still_failing_gone_and_returned(nights):
         summary["commit"] for _, summary in nights[1:]
     ]
     assert (finding["runs"], finding["of"]) == (1, 7), "replays are not counted"
-    assert nights[2][1]["reason"].startswith(
-        "1 finding needs attention (1 still failing): 0 of 1 runs failed"
-    )
+    assert nights[2][1]["reason"].startswith("1 finding needs attention (1 still failing): 0 of 1 run failed")
 
 
 @pytest.mark.slow
@@ -230,7 +228,7 @@ def test_a_real_finding_is_never_called_gone_but_not_seen_in_some_tries(tmp_path
     (desk.folder / "night.toml").write_text(f"runs = 1\nseed = 1\n[[tests]]\n{test}{canary}")
     assert "  new: " in desk.type("campaign", "night.toml", "--allow", ".", codes=[1])
     assert ": still failing. " in desk.type("findings", "replay", codes=[1])
-    assert "1 of 1 runs" in desk.type("findings")
+    assert "Seen in 1 of 1 run (" in desk.type("findings")
     write_system(desk.folder, "file", DURABLE)
     printed = desk.type("campaign", "night.toml", "--allow", ".", codes=[0, 2])  # 2 on a starved machine
     assert re.search(r"Earlier findings: \d+ not seen in [123] tr", " ".join(printed.split())), printed

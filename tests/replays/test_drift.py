@@ -34,7 +34,7 @@ def one_more_draw(monkeypatch):
 def test_a_bug_is_found_again_after_a_harmless_random_draw(name, one_more_draw):
     replayed = read_replay(HERE / f"{name}.json")
     assert not repeat(replayed).assessment.violations
-    with pytest.raises(ViolationFound, match=r"a nearby one does \(run \d+\)"):
+    with pytest.raises(ViolationFound, match=r"different timing fails \(run \d+\)"):
         replay(HERE / f"{name}.json", seconds=PATIENT)
 
 
@@ -63,7 +63,7 @@ def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_d
     verdict = retest(read_replay(HERE / f"{name}.json"), bugs=(), seconds=PATIENT).verdict
     told = " ".join(render_verdict(verdict.to_json()).split())
     assert "No node crashed by itself" in told
-    assert ("nothing was tested" in told, "too small for some checks" in told) == (not is_decided,) * 2
+    assert ("nothing was tested" in told, "on runs this small" in told) == (not is_decided,) * 2
 
 
 @pytest.mark.slow
@@ -78,8 +78,8 @@ def test_a_failure_that_is_gone_is_no_pass_while_another_property_raises():
 def test_a_search_that_is_cut_short_is_no_pass(capsys):
     file = HERE / "kv-ack-before-sync.json"
     assert main(["replay", str(file), "--without-bug", "ack-before-sync", "--time-limit", "0.001"]) == 2
-    assert "scenario was not reached" in " ".join(capsys.readouterr().out.split())
-    with pytest.raises(Inconclusive, match="scenario was not reached"):
+    assert "too few runs resembled the recorded one" in " ".join(capsys.readouterr().out.split())
+    with pytest.raises(Inconclusive, match="too few runs resembled the recorded one"):
         replay(file, bugs=(), seconds=0.001)
 
 

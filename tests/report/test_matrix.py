@@ -81,7 +81,7 @@ def test_text_says_what_each_system_never_did(matrix):
 
 def test_text_ends_with_its_limits_and_a_longer_search_for_a_survivor(matrix):
     *_, limits, commands = render_matrix(matrix).split("\n\n")
-    assert limits == "Some rules or milestones of store never ran; --verbose lists them."
+    assert limits == "Some steps of the protocol of store never ran; --verbose lists them."
     assert commands.endswith("next:   splitbrain explore store --bug hard --time-limit 600")
 
 

@@ -64,7 +64,7 @@ def test_a_wrong_password_is_one_sentence(running, splitbrain):
     assert ended.code == 64, ended
     assert f"Connecting to {host.public} failed" in ended.said
     assert "not-this-one" not in ended.out + ended.err
-    assert splitbrain("clean").out == "Nothing of ours was left.\n"
+    assert splitbrain("clean").out == "splitbrain has left nothing behind.\n"
 
 
 @pytest.mark.nightly

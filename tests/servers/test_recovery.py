@@ -47,7 +47,7 @@ def test_a_sound_store_passes_and_every_key_is_read_at_the_end(tmp_path, conclus
 
 def test_a_store_that_never_takes_a_write_again_is_invalid_and_gets_no_further_fault(tmp_path):
     verdict = run(tmp_path, "RefusesWrites", "kill", "kill")
-    if "machine was starved" in verdict["reason"]:
+    if "machine was overloaded" in verdict["reason"]:
         assert verdict["valid"] == "unknown"
         return
     (violation,) = verdict["violations"]
@@ -59,7 +59,7 @@ def test_a_store_that_never_takes_a_write_again_is_invalid_and_gets_no_further_f
 def test_a_key_that_keeps_failing_while_others_are_served_is_invalid(tmp_path):
     verdict = run(tmp_path, "Unreadable", "kill")
     assert "checksum mismatch" in verdict["reason"]
-    assert verdict["valid"] == ("unknown" if "machine was starved" in verdict["reason"] else False)
+    assert verdict["valid"] == ("unknown" if "machine was overloaded" in verdict["reason"] else False)
     key = verdict["reason"].split()[2].strip('"')
     listed = splitbrain("explain", verdict["run"], "--key", key, "--around", "999", folder=tmp_path).stdout
     assert "n1" in listed

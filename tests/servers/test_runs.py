@@ -160,7 +160,7 @@ def test_a_partition_that_hits_no_packet_of_a_server_is_not_a_pass(tmp_path, nam
     )
     gate = next(each for each in json.loads(done.stdout)["gates"] if each["gate"] == "faults-took-effect")
     assert (done.returncode, gate["held"]) == (2, False)
-    assert "if they are idle, aim it" in str(gate["observed"])
+    assert "if they send nothing, aim it" in str(gate["observed"])
 
 
 @pytest.mark.slow

@@ -152,5 +152,5 @@ def test_states_are_not_counted_where_the_nodes_write_a_single_kind_of_note():
         search = explore(Task(system, (), Limits(), sample=0), seeds=2)
         return extent_in_words(search.extent.to_json(search.task.space().described))
 
-    assert "report their steps with `note`" in extent(f"{Path(__file__).with_name('flawed.py')}:Unreadable")
-    assert "The runs reached" in extent("paxos")
+    assert "call `self.note(...)`" in extent(f"{Path(__file__).with_name('flawed.py')}:Unreadable")
+    assert "distinct states" in extent("paxos")

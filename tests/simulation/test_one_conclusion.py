@@ -40,7 +40,7 @@ def reasons(tmp_path, monkeypatch, capfd):
 @pytest.mark.slow
 def test_a_system_whose_runs_differ_passes_nowhere(reasons):
     for reason in reasons(f"{HERE}/doubtful.py:UnseededSystem", 3):
-        assert "The same case ran differently a second time" in reason
+        assert "The same simulated test ran differently a second time" in reason
 
 
 @pytest.mark.slow

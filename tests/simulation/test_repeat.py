@@ -57,7 +57,7 @@ def test_another_trace_of_the_same_code_names_the_version_that_recorded_it(stale
     changed = replace(stale, splitbrain="0.0.7", expect=replace(stale.expect, trace="0" * 32))
     repetition = repeat(changed)
     assert not repetition.same
-    assert "The trace differs from the recorded one" in repetition.remarks[0]
+    assert "This run went differently from the recorded one" in repetition.remarks[0]
     assert "changed since splitbrain 0.0.7" in repetition.remarks[0]
     assert repetition.assessment.kinds == ("LIN",)
 

@@ -86,7 +86,7 @@ def test_the_time_limit_holds_when_every_step_is_slow(system, monkeypatch):
     monkeypatch.setattr(campaigns, "PILOT_SECONDS", 0)
     monkeypatch.setattr(campaigns, "STARTUP_SECONDS", 0)
     slow = system("time.sleep(30)")
-    with pytest.raises(StuckError, match=r"pilot runs took more than 0\.3 s"):
+    with pytest.raises(StuckError, match=r"without a crash, took more than 0\.3 s"):
         search_task(slow, (), Limits(), seconds=0.3)
     campaign = explore(Task(slow, (), Limits(), Vocabulary()), seconds=0.3)
     assert "No run finished in time" in judge(campaign)[1]
@@ -96,7 +96,7 @@ def test_the_time_limit_holds_when_every_step_is_slow(system, monkeypatch):
 def test_the_pilot_run_of_a_program_obeys_a_short_time(tmp_path, monkeypatch):
     monkeypatch.setenv(watchdog.VARIABLE, "600")
     (tmp_path / "busy.py").write_text(BUSY_PROGRAM)
-    with pytest.raises(StuckError, match=r"pilot runs took more than 0\.1 s"):
+    with pytest.raises(StuckError, match=r"without a crash, took more than 0\.1 s"):
         search_task(f"{tmp_path}/busy.py:Busy", (), Limits(), seconds=0.1)
 
 

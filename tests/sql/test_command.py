@@ -101,7 +101,7 @@ def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_
     record.save()
     record.release()
     assert splitbrain("clean").out.endswith(" is gone.\n")
-    assert splitbrain("clean").out == "Nothing of ours was left.\n"
+    assert splitbrain("clean").out == "splitbrain has left nothing behind.\n"
 
 
 def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
@@ -147,7 +147,7 @@ def test_an_engine_of_ones_own_is_convicted_and_its_witness_is_a_run(splitbrain,
     assert "UPDATE witness SET" in (tmp_path / splitbrain("report", run).out.strip()).read_text()
     assert "sql-careless" in splitbrain("runs").out
     assert splitbrain("serve", "--html", "site").code == 0
-    assert "is a witness of `splitbrain sql`" in splitbrain("shrink", run).err
+    assert "holds an anomaly that `splitbrain sql` found" in splitbrain("shrink", run).err
 
 
 @pytest.mark.slow

@@ -73,7 +73,7 @@ def test_the_replay_file_detects_again_and_acquits_the_fixed_class(failure, stor
         replay(failure.path)
     acquitted = replay(failure.path, stores.Single)
     assert acquitted.same is False
-    assert any("trace differs" in remark for remark in acquitted.remarks)
+    assert any("went differently" in remark for remark in acquitted.remarks)
 
 
 @pytest.mark.slow

@@ -57,7 +57,10 @@ def _explain_bounds(names: Names, refutation: Refutation, origin: str) -> Explai
     changed = changed if proof.change else "not changed"
     allowed = f"the additions meanwhile sum to at {'least' if proof.is_too_low else 'most'} {proof.bound}"
     premise = f"{earlier[0]} had returned before {later} was invoked." if earlier else f"{sentence(origin)}."
-    counted = "That counts each addition that overlaps a read or timed out only if it helps."
+    counted = (
+        "Additions that timed out, or that overlap a read, were counted in the way that is kindest to the "
+        "system."
+    )
     return Explained(
         f"at {later} the counter had {changed} {since}, but {allowed}",
         [premise, f"{sentence(allowed)}.", counted],

@@ -220,8 +220,10 @@ def _plain(state: Any) -> Any:
 def witness_graph(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
     """Return the graph of a violation of linearizability or isolation, from its evidence.
 
-    Nodes are line positions and carry the fields of their operation. Edges carry `why` (such as "real-time",
-    "reads" or "rw"; several are joined by "+"), `text`, and `on_cycle` if they form the contradiction.
+    Each node of the graph is an operation, named by its position in the history, and has that operation's
+    fields. An edge says that one operation must come before another. Its `why` gives the reason in a word,
+    such as "real-time" or "rw", or in several that are joined by "+". Its `text` gives it as a sentence. The
+    edges that contradict each other have `on_cycle`.
     """
     import networkx as nx  # noqa: PLC0415 - 0.1 s that only pictures need
 

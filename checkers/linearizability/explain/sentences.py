@@ -127,8 +127,8 @@ class Explanation:
             return f"each of {listed(core)} needs the value of the one before it, in a cycle"
         if refutation.rule == "counted":
             return (
-                f"no order of its {len(self.members)} operations works if each crashed one took effect"
-                " at most once"
+                f"no order of its {len(self.members)} operations works if each one of unknown outcome took "
+                "effect at most once"
             )
         if self._stale is not None:
             return self._stale_headline(self._stale)

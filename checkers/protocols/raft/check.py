@@ -100,7 +100,7 @@ class RaftSafety(Promise):
             )
         if all(facts.empty for facts in all_facts):
             reason = f"None of the {total} notes is about the protocol"
-            reason = reason if total else "The nodes recorded no notes"
+            reason = reason if total else "The nodes reported no events (notes)"
             return CheckResult(self.name, "unknown", METHOD, f"{reason}, so no invariant was tested.")
         malformed = [note for facts in all_facts for note in facts.malformed]
         if malformed:
@@ -130,8 +130,10 @@ class RaftSafety(Promise):
             checker=self.name,
             valid=True,
             method=METHOD,
-            reason=f"No Raft invariant is violated in {sum(map(len, notes.values())):,} notes of "
-            f"{len(notes)} nodes;"
+            reason=(
+                f"No Raft invariant is violated in {sum(map(len, notes.values())):,} events that "
+                f"{len(notes)} nodes reported;"
+            )
             + (f" clusters: {len(all_facts)}," if len(all_facts) > 1 else "")
             + f" terms with a leader: {len(led)},"
             f" log indices filled: {filled:,},"

@@ -60,10 +60,13 @@ Sink: TypeAlias = "Callable[[bytes], None]"
 class LinkPolicy:
     """What happens to whole protocol lines on a directed link, in this order.
 
-    `cut` drops every line; `loss` and `duplicate` are probabilities per line; `delay` and `jitter`
-    (uniform) are seconds; `rate` is bytes a second; `hold` keeps lines until it is lifted. `reorder` is
-    the probability that a line is overtaken. It then comes up to `lateness` seconds late, and so does a
-    duplicate. `strikes` loses single lines together with their connections.
+    `cut` drops every message, and `hold` keeps them all back until the fault ends. Each message is delayed by
+    `delay` seconds, and by a random time of up to `jitter` seconds more. `rate` limits the link to that many
+    bytes a second.
+
+    `loss`, `duplicate` and `reorder` are the probabilities that a message is lost, sent twice, or overtaken
+    by later ones. A copy or an overtaken message comes up to `lateness` seconds late. With `strikes`, single
+    messages are lost and their connections are broken.
     """
 
     cut: bool = False

@@ -204,7 +204,7 @@ class Hosts(Placement):
         if self.agents.pop(host, None) is None:
             return
         nodes = tuple(self.nodes_of(host))
-        why = why or self._remotes[host].last_words() or "its agent exited"
+        why = why or self._remotes[host].last_words() or "splitbrain's helper process on it exited"
         self._note_stall(now := self.cluster.clock())
         ended, stall = self._last_stall
         if stall and now < ended + stretched(HOST_TIMEOUT_NS):

@@ -75,7 +75,7 @@ class CommandTransport:
             # The loader's alarm ends a command that waits too long for its orders, and prints nothing.
             if self._process is not None and self._process.wait(EXIT_SECONDS) == -signal.SIGALRM:
                 advice = f"This machine may be overloaded. If it is only slow, set {time_limits.VARIABLE}."
-                return HostFailure("command", "it gave up waiting for the controller", advice, passing=True)
+                return HostFailure("command", "it gave up waiting for this machine", advice, passing=True)
         return HostFailure(
             "command", said.strip() or "it exited without a message", "The command must start a shell."
         )

@@ -68,7 +68,10 @@ def _conclude(
         doubts.append(Doubt(f"The matrix was interrupted: {told}.", Cause.INTERRUPTED))
     if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
         doubts.append(
-            Doubt(f"{told}, and the controls of {listed(with_errors)} had errors.", Cause.NOT_DECIDED)
+            Doubt(
+                f"{told}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
+                Cause.NOT_DECIDED,
+            )
         )
     if not tried:
         doubts.append(Doubt("There was no seeded bug to search for."))

@@ -174,8 +174,8 @@ class _SpoiledDisk(ProcessFault):
 class BitRot(_SpoiledDisk):
     """While a node is down, one bit or record of its stored data is corrupted.
 
-    On a server, the kinds of file take turns, unless you choose one with the glob pattern `file`. The node
-    may refuse to start afterwards, but it must not serve wrong data.
+    On a server, each such fault hits another kind of file in its data folder, unless you choose the files
+    with the glob pattern `file`. The node may refuse to start afterwards, but it must not serve wrong data.
 
     For maintainers: in a Python node's log, a corrupt last record looks like one that was torn. With any
     other one the node has to refuse to start, and then the fault is not seen to have ended.

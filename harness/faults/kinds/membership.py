@@ -22,9 +22,9 @@ GROUP_TARGETS = ("all", "majority", "minority", "others")
 class Membership(Fault):
     """One node is removed from the cluster, and is added again when the fault ends.
 
-    A node in Python keeps running meanwhile, so it may go on calling elections. Both requests are repeated
-    until they are answered, so they must do no harm if they arrive twice. A server's adapter needs the
-    methods `remove_node` and `add_node`.
+    A node in Python keeps running meanwhile, so it may go on calling elections. The requests to remove it and
+    to add it are repeated until they are answered, so they must do no harm if they arrive twice. A server's
+    adapter needs the methods `remove_node` and `add_node`.
     """
 
     name = "membership"

@@ -45,7 +45,7 @@ COUNTERS = {"cut": "dropped", "loss": "lost", "duplicate": "duplicated", "reorde
 
 
 class LinkFault(Fault):
-    """A fault that applies a `policy` to links. What it needs of a backend, and its evidence, follow."""
+    """A fault that changes what happens to messages. You only have to write the method `policy`."""
 
     minimum_nodes = 2
 

@@ -52,7 +52,7 @@ class ProcessFault(Fault):
 class Kill(ProcessFault):
     """Nodes are killed with SIGKILL, and started again when the fault ends.
 
-    Whatever they had written survives, even without a sync, because it is in the kernel's cache.
+    Whatever the nodes had written survives, even without a sync, because it is in the kernel's cache.
     """
 
     name = "kill"

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 
 class MoveShards(Fault):
-    """Have one group leave the shard map, so that its shards move to the others, and join again at the end.
+    """In a sharded store, one group of replicas hands its shards to the others, and later rejoins.
 
-    Nothing breaks: shards move while clients use them. Both requests must be idempotent, since they are
-    repeated until they are answered.
+    No node or link fails: this tests that shards can move while clients use them. The requests to leave and
+    to join are repeated until they are answered, so they must do no harm if they arrive twice.
     """
 
     name = "move-shards"

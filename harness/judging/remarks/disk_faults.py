@@ -110,7 +110,7 @@ def remarks_on_strikes(
     times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
     hit = sum(point.hit > 0 for point in points)
     reach = f"{hit:,} of the {len(points):,} kinds of disk call at which the server can be crashed"
-    remarks: list[str] = [Aside(f"Faults struck {times}, at {reach}.")]
+    remarks: list[str] = [Aside(f"Disk faults were injected {times}, at {reach}.")]
     if not violations:
         return remarks
     evidence = violations[0].evidence
@@ -120,7 +120,9 @@ def remarks_on_strikes(
     if len(candidates) > len(named):
         named.append(f"and {len(candidates) - len(named):,} more")
     if named:
-        remarks.append(f"These came before the violation, and any may have caused it: {'; '.join(named)}.")
+        remarks.append(
+            f"These disk faults came before the violation, and any may have caused it: {'; '.join(named)}."
+        )
     return remarks
 
 
@@ -177,7 +179,10 @@ def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) 
         return losses_in_words({pattern: groups[pattern] for pattern in harmful if pattern in groups})
     if not groups:
         return []
-    return [*losses_in_words(groups), "No trial has shown yet whether a loss caused the violation."]
+    return [
+        *losses_in_words(groups),
+        ("It is not known yet whether that lost data caused the violation. `splitbrain shrink` finds out."),
+    ]
 
 
 def _strikes(record: FaultRecord) -> list[Mapping[str, Any]]:
@@ -186,7 +191,9 @@ def _strikes(record: FaultRecord) -> list[Mapping[str, Any]]:
 
 def _describe_strike(record: FaultRecord, time: int) -> str:
     by = point_of(record)
-    place = f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else "at no crash point"
+    place = (
+        f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else ("at no particular disk call")
+    )
     return f"the {record.fault} at {time / SECOND:.3f} s, which struck {place}"
 
 

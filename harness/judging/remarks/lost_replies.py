@@ -114,7 +114,7 @@ def remarks_on_lost_replies(
     count = sum(seen["outcome"].get("strikes", 0) for record in records for seen in record.evidence)
     if not count:
         return []
-    counted = f"Connections were struck {'once' if count == 1 else f'{count:,} times'}."
+    counted = f"Faults broke a connection {'once' if count == 1 else f'{count:,} times'}."
     suspects = suspect_strikes(records, [violation.evidence for violation in violations], history)
     if suspects and count == 1:
         return [f"{counted} That lost {suspects[0].describe()}."]

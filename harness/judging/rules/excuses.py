@@ -116,7 +116,7 @@ def hidden_damage(facts: Facts, node: NodeRecord, life: Life) -> Excuse | None:
     for harm in harms(facts):
         is_on_damage = node.is_server and harm.node == node.name and harm.condition is Condition.DAMAGED
         if is_on_damage and life.started <= harm.cleared <= life.end:
-            why = f"it had served since {harm.fault}, but may have come upon the damage only then"
+            why = f"it had answered requests since {harm.fault}, but may have noticed the damage only later"
             return Excuse(Cause.BEYOND_FAULT_MODEL, why)
     return None
 
@@ -128,7 +128,9 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
         return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
     held_back = [str(attempt.error) for attempt in refusals if str(attempt.error).startswith(NOT_SENT)]
     if 2 * len(held_back) > len(refusals):
-        advice = "; give its library the `timeout`" * (held_back[-1] == AT_CONNECTION_LIMIT)
+        advice = ("; pass `timeout` to the client library in your adapter") * (
+            held_back[-1] == AT_CONNECTION_LIMIT
+        )
         return Excuse(Cause.SET_UP, f"most were {held_back[-1]}{advice}")
     aborted = {attempt.f for attempt in refusals if attempt.is_abort}
     # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
@@ -140,7 +142,7 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
 def starvation(facts: Facts) -> Excuse | None:
     """Return the excuse that everything which is late has on a starved machine."""
     if facts.ending is not None and facts.ending.starved:
-        return Excuse(Cause.BUSY_MACHINE, f"the machine was starved ({facts.ending.starved})")
+        return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({facts.ending.starved})")
     return None
 
 
@@ -161,7 +163,10 @@ def excuse_for_silence(facts: Facts, last_worked: int, nodes: Collection[str] = 
 def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     for fault in facts.faults if nodes else ():
         if any(seen.get("outcome", {}).get("lasts") for seen in fault.evidence):
-            return Excuse(Cause.DID_NOT_SERVE, f"{fault.fault} has no ending command, so that may be meant")
+            return Excuse(
+                Cause.DID_NOT_SERVE,
+                (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),
+            )
     for harm in harms(facts):
         if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
             continue

@@ -236,7 +236,9 @@ def _staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> O
         has_had_its_time = is_warming_up or failures[0].end - facts.horizon >= patience
         if lasted >= patience and has_had_its_time:
             return _crash_loop(facts, node, failures[0], f"exited {len(failures)} times in {seconds(lasted)}")
-    sentence = f"{node.name} was not seen to stay up for {seconds(needed)} at the end of the run."
+    sentence = (
+        f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
+    )
     return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)
 
 

@@ -63,7 +63,7 @@ def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
     if others := len(told[GAPS_SHOWN:]):
         told[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
     remark = (
-        f"Some operations were too rare to be tested everywhere: {'; '.join(told)}. To test them, raise "
+        f"Some kinds of operation were not tested under every fault: {'; '.join(told)}. To test them, raise "
         "--rate and --concurrency."
     )
     is_minor = all(

@@ -30,7 +30,7 @@ def misses(facts: Facts) -> dict[str, str]:
         if time is None or not servers or not all(node.is_server for node in servers):
             continue
         if not any(_was_working(facts, node, fault, time) for node in servers):
-            found[fault.id] = f"it found {listed(fault.nodes)} not at work"
+            found[fault.id] = f"{listed(fault.nodes)} had not been working when it came"
     return found
 
 
@@ -55,7 +55,7 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     if not facts.nodes:
         return
     if facts.is_safety_only:
-        yield "Not tested: whether the system keeps serving, since this plan is only for safety."
+        yield "Not tested: whether the system stays available. This fault plan looks only for wrong answers."
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
         yield (
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "

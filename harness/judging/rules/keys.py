@@ -122,7 +122,7 @@ def _objections(
     )
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
     if not (has_lasted(refusals, facts.patience, facts.horizon) and still_serves):
-        yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")
+        yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")
         return
 
     worked = [

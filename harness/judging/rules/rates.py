@@ -150,7 +150,8 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
     parts = "; ".join(f"{count:,} {reason}" for reason, count in reasons.most_common())
     return [
         Aside(
-            f"Some operations failed when the system should have served, but that is no violation: {parts}."
+            "Some operations failed when the system should have been available, but that is no violation: "
+            f"{parts}."
         )
     ]
 
@@ -237,7 +238,9 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         lasted = max(rise.window.end - rise.window.start for rise in clear)
         has_time = lasted < max(map(patience, clear)) + facts.recovery
         is_open = has_time and not span.faults and span.end == facts.now
-        return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open)
+        return Doubt(
+            Cause.DID_NOT_SERVE, (f"{summary} That is too little evidence to call it a violation."), is_open
+        )
     failures = worst.failures
     errors = commonest_errors(attempt.error for attempt in failures)
     evidence = {
@@ -404,8 +407,8 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
     usual = f"Before the faults, {before.failed:,} of {before.total:,} did."
     if span.faults:
         return (
-            f"The system did not serve as it claims during {listed(span.faults)}: {counts}, although it "
-            f"had had its {facts.system.recovery:g} s to recover. {usual}"
+            f"The system was not available, as it claims to be, during {listed(span.faults)}: {counts}, "
+            f"although it had had its {facts.system.recovery:g} s to recover. {usual}"
         )
     return f"{rise.node or 'The system'} did not recover fully: {counts} without a fault. {usual}"
 
@@ -420,7 +423,8 @@ def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
         return Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
     if _are_only_slow(rise.attempts):
         return Excuse(
-            Cause.DID_NOT_SERVE, "the system may only have become slow, which is for --require to judge"
+            Cause.DID_NOT_SERVE,
+            ("the system may only have become slow; to fail a run for that, set a bound with --require"),
         )
     return None
 

@@ -154,7 +154,7 @@ def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
         (gate.observed for gate in gates if gate.gate == "faults-took-effect"), {}
     )
     return [
-        Aside(f"{name} tested nothing, unlike others of its kind: {why.removesuffix('.')}.")
+        Aside(f"{name} tested nothing, although other faults of its kind did: {why.removesuffix('.')}.")
         for name, why in list(observed.get("without effect", {}).items())[:REMARKS_SHOWN]
     ]
 
@@ -168,7 +168,8 @@ def _why_not(facts: Facts, record: FaultRecord) -> str:
         return why
     if record.took_effect is False and record.fault == "partition" and record.nodes:
         return (
-            f"it had no effect on {listed(record.nodes)}; if they are idle, aim it: --faults partition@ROLE"
+            f"it had no effect on {listed(record.nodes)}; if they send nothing, aim it at other nodes with "
+            "--faults partition@ROLE"
         )
     return "it had no effect" if record.took_effect is False else "its effect could not be observed"
 

@@ -229,7 +229,11 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
             "fault."
         )
     if not worst.is_proved:
-        return Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.", is_open=True)
+        return Doubt(
+            Cause.DID_NOT_SERVE,
+            (f"{summary} That is too little evidence to call it a violation."),
+            is_open=True,
+        )
 
     errors = commonest_errors(attempt.error for attempt in refusals)
     failures = [facts.tracks[worst.kind][node].last_refusals(0, quiet.end) for node in nodes]

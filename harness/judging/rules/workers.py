@@ -41,13 +41,13 @@ def judge_workers(facts: Facts) -> list[Objection]:
     last = max(facts.jobs[node][-1] for node in idle)
     by_others = sum(end >= since for ends in facts.jobs.values() for end in ends)
     summary = (
-        f"{listed(idle)} ended no job after {seconds(last)}. In a drain of {seconds(facts.now - since)} "
-        f"after the faults, other workers ended {by_others:,}."
+        f"{listed(idle)} finished no job after {seconds(last)}. In the {seconds(facts.now - since)} after "
+        f"the faults, other workers finished {by_others:,}."
     )
     had_work = facts.attempts.all.first_served(since) is not None
     # If nobody ends a job, then it was not for want of a turn.
     had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
     if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_patience:
-        return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little to prove a violation.")]
+        return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")]
     violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
     return [unless(excuse_for_silence(facts, last, idle), violation)]

@@ -112,7 +112,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         attached = dict(_attach(run, record, target))
         struck = _attach_struck_folders(run, shrunk.get("folders", {}), starts, target)
         attached |= {
-            f"{node}/": "its data folder after the strike, and a script that starts it" for node in struck
+            f"{node}/": "its data folder after the fault, and a script that starts it" for node in struck
         }
         material = Material(
             system=system,

@@ -301,7 +301,7 @@ def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     ]
     yield "\n".join(f"{number}. {step}" for number, step in enumerate(steps, 1))
     if faults and not spec.plan.trials:
-        yield what_is_needed(material.shrunk) or "No trial has shown yet which of the faults are needed."
+        yield what_is_needed(material.shrunk) or "It is not known yet which of the faults are needed."
     for node in material.struck_nodes:
         yield from _folder_steps(material, node)
     yield _how_to_run_it(material)

@@ -81,7 +81,7 @@ def render_narrative(
     room = MAX_TIMELINE_LINES if height is None else max(MIN_TIMELINE_LINES, height - len(opening) - 3)
     paragraphs = [
         opening,
-        wrap("What happened (virtual time; >> marks what the violation rests on):", width),
+        wrap("What happened (virtual time; >> marks the steps that prove the violation):", width),
         _timeline(events, width, room),
         _why(assessment.violations, events, width) if height is None else [],
         wrap(race, width) if assessment.violations and (race := _race(case, events)) else [],
@@ -237,7 +237,7 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
     if len(violations) > MAX_VIOLATIONS:
         lines.append(f"  and {plural(len(violations) - MAX_VIOLATIONS, 'more violation')}")
     if any(each.cited for each in events.operations):
-        lines += wrap(f"Here #N is position N. {POSITIONS}", width)
+        lines += wrap(f"#N names the operation at position N. {POSITIONS}", width)
     return lines
 
 
@@ -248,4 +248,7 @@ def _race(case: RunSpec, events: RunEvents) -> str:
     places = dict.fromkeys(each.fields.get("at", "") for each in events.notes if each.kind == "preempted")
     if not places:
         return ""
-    return f"Likely a race between threads: shrinking kept a preemption at {', '.join(list(places)[:5])}."
+    return (
+        "Likely a race between threads: the failure needs a switch between threads at "
+        f"{', '.join(list(places)[:5])}."
+    )

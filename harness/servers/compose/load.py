@@ -130,8 +130,8 @@ class LoadClients(CommandClients):
 
     def _unfit(self, why: str) -> UsageError:
         return UsageError(
-            f"`{self._load}` is no fit load. A load has to use the project and pass twice before any "
-            f"fault, but {why}"
+            f"`{self._load}` can't be used as --load. That command has to use the project and pass twice "
+            f"before any fault, but {why}"
         )
 
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 class Upgrade(Fault):
     """Stop a server with SIGTERM, as an operator would, and start it on the build of `--upgrade-to`.
 
-    The node stays on that build, so versions are mixed under later faults. With `back` it returns to the
-    first build.
+    The node keeps the new version, so later faults hit a cluster of mixed versions. With `back`, the node is
+    moved back to the old version instead.
     """
 
     name = "upgrade"

@@ -299,7 +299,9 @@ def test_an_unknown_says_what_each_algorithm_said_before_it():
     assert late
     for reason in late:
         assert reason.startswith("The history was not decided: the time limit of ")
-        assert "30 of its 43 operations never returned. Algorithms that gave up: zones (" in reason
+        assert (
+            "30 of its 43 operations never returned. Faster algorithms could not be used: zones ("
+        ) in reason
         assert "of 13 completed operations" in reason
         assert len(reason) < 500
 

@@ -96,9 +96,8 @@ def test_refused_operations_wait_as_well():
 def test_an_answer_to_an_operation_of_the_span_is_progress():
     result = check([healthy(0, 12)], [Op(0, 9), Op(1, None)])
     assert result.valid is True
-    assert (
-        result.reason
-        == "1 operation was served while enough nodes were healthy, and service never stalled for 10.0 s."
+    assert result.reason == (
+        "1 operation was served while enough nodes were healthy, and no outage reached the limit of 10.0 s."
     )
 
 

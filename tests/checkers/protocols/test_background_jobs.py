@@ -146,4 +146,4 @@ def test_the_drains_own_jobs_count_and_so_does_a_queue_in_which_nothing_moves(na
 
 def test_a_queue_that_ended_no_job_of_the_drain_does_not_pass():
     result = decide(registry.find("promises", "jobs-end").make(), drained("job-1 drain-1 last", "job-1"))
-    assert (result.valid, "No job that was accepted in the drain" in result.reason) == ("unknown", True)
+    assert (result.valid, "No job that was accepted after the faults" in result.reason) == ("unknown", True)

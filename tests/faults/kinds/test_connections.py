@@ -93,5 +93,5 @@ def test_lost_replies_show_a_simulated_store_that_applies_a_retry_twice():
 def test_they_do_so_on_processes_too(tmp_path):
     # Nothing overwrites a list, so no doubled append is hidden before somebody reads.
     options = {"workload": "list-append", "faults": ["lost-reply"], "seconds": 6, "directory": tmp_path}
-    with pytest.raises(ViolationFound, match="Connections were struck"):
+    with pytest.raises(ViolationFound, match="Faults broke a connection"):
         deploy("raft", bugs=["no-dedupe"], **options)

@@ -23,7 +23,7 @@ INVALID  Key "k" is not linearizable: k=1 was overwritten by write 2 (process 0,
   copies on 3 nodes (n1, n2, n3), simulated with seed 0: 3 operations of the workload register, 54
   messages, 1.1 s of virtual time; faults: partition.
 
-What happened (virtual time; >> marks what the violation rests on):
+What happened (virtual time; >> marks the steps that prove the violation):
 
    0.000 s    n1, n2, n3 start with an empty disk
    0.020 s >> #0 c0 asks n1: write 1 (k)
@@ -47,7 +47,7 @@ Why this is a violation:
 
 
 def timeline(text):
-    return text.split("rests on):\n\n")[1].split("\n\nWhy this")[0].split("\n")
+    return text.split("prove the violation):\n\n")[1].split("\n\nWhy this")[0].split("\n")
 
 
 def test_a_stale_read_is_told_from_the_write_to_its_reader(stale_read):
