@@ -155,8 +155,8 @@ def extent_in_words(extent: Mapping[str, Any]) -> str:
 def _states(extent: Mapping[str, Any]) -> str:
     if extent["states"] <= 1:
         return (
-            "The search can't measure its coverage, since the nodes report too little. To change that, "
-            "call `self.note(...)` at their main steps."
+            "The search can't measure its coverage, since the nodes report too little. In nodes of your "
+            "own, call `self.note(...)` at their main steps."
         )
     states = f"The runs brought the nodes into {plural(extent['states'], 'distinct state')}"
     if not extent["late_states"]:

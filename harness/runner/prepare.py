@@ -227,9 +227,9 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
 def _level(name: str) -> str:
     if name == SESSIONS:
         raise UsageError(
-            f"A run can't take {name} as its consistency level. Run it without --consistency, and then use "
-            f"`splitbrain check RUN/history.jsonl --consistency {name}`. If your system never claims more, "
-            f'give its class `promises = ("{name}",)`.'
+            "A run can't take session-guarantees as its consistency level. Run it without --consistency, "
+            "and then use `splitbrain check RUN/history.jsonl --consistency session-guarantees`. If your "
+            'system never claims more, give its class `promises = ("session-guarantees",)`.'
         )
     if name not in CONSISTENCY:
         raise UsageError(

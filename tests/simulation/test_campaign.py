@@ -57,7 +57,8 @@ def test_it_ends_at_the_first_violation(broken):
     (found,) = campaign.findings
     assert campaign.runs == found.seed + 1 < 300
     assert found.kinds == ("LIN",)
-    assert judge(campaign) == (False, f"1 of {campaign.runs} runs violated a property: LIN.")
+    runs = "1 run" if campaign.runs == 1 else f"{campaign.runs} runs"
+    assert judge(campaign) == (False, f"1 of {runs} violated a property: LIN.")
 
 
 @pytest.mark.slow
