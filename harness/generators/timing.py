@@ -5,7 +5,7 @@ Arguments are in seconds, and internal times in nanoseconds.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ..support.random_streams import advance, draw_below, new_stream
@@ -38,27 +38,34 @@ class Paced(Wrapper):
     `stream` draws each gap uniformly from [0, 2 * interval). Without it every gap is `interval`. The schedule
     is absolute, so that waking late doesn't lower the rate. A backlog of more than two intervals is dropped,
     so that a stall isn't followed by a burst.
+
+    With `pairs`, one operation in so many does not wait for its turn, but goes out with the one before it.
     """
 
     interval: int
     stream: int | None
     due: int | None
+    pairs: int = 0
+    sent: int = 0
 
     def op(self, context: Context) -> Answer:
         now, due = context.time, self.due
-        if due is not None and now < due:
+        is_paired = self.pairs and self.sent % self.pairs == self.pairs - 1
+        if due is not None and now < due and not is_paired:
             return Pending(due), self
         answer, inner = self.inner.op(context)
         if isinstance(answer, Invocation):
             scheduled = now if due is None else max(due, now - 2 * self.interval)
             stream = None if self.stream is None else advance(self.stream)
             gap = self.interval if stream is None else draw_below(stream, 2 * self.interval)
-            return answer, Paced(inner, self.interval, stream, scheduled + gap)
+            return answer, Paced(inner, self.interval, stream, scheduled + gap, self.pairs, self.sent + 1)
         return EXHAUSTED if answer is None else (answer, self.around(inner))
 
     def around(self, inner: Generator) -> Generator:
         # Every run has this generator, and `dataclasses.replace` is slow.
-        return self if inner is self.inner else Paced(inner, self.interval, self.stream, self.due)
+        if inner is self.inner:
+            return self
+        return Paced(inner, self.interval, self.stream, self.due, self.pairs, self.sent)
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +106,15 @@ class Sleep(Generator):
 def stagger(seconds: float, generator: Liftable, random: Random) -> Generator:
     """Spread operations at random, `seconds` apart on average, over all threads together."""
     return Paced(lift(generator), round(seconds * NANOSECONDS), new_stream(random), None)
+
+
+def with_pairs(period: int, generator: Liftable) -> Liftable:
+    """Let a paced generator send one operation in `period` together with the one before it, at the same rate.
+
+    A system that answers in a millisecond seldom gets two of ten operations a second at once. Without pairs,
+    such a run would test no concurrency.
+    """
+    return replace(generator, pairs=period) if isinstance(generator, Paced) else generator
 
 
 def delay(seconds: float, generator: Liftable) -> Generator:

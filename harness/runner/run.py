@@ -37,6 +37,7 @@ from splitbrain.histories import Journal
 
 from .. import parts
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
+from ..generators.timing import with_pairs
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
 from ..judging.remarks.disk_faults import with_hits
@@ -62,6 +63,8 @@ if TYPE_CHECKING:
     from .prepare import Prepared
 
 FAILED_START = "failed-start"
+PAIR_PERIOD = 6
+"""One operation in so many is sent together with the one before it, so that some overlap at any rate."""
 
 
 def execute(
@@ -173,7 +176,7 @@ def _perform(
         interpreter = interpreter_for(
             spec,
             resolved,
-            paced_operations(spec, workload),
+            with_pairs(PAIR_PERIOD, paced_operations(spec, workload)),
             trials.recording(recorder) if trials else recorder,
         )
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work

@@ -4,6 +4,7 @@ from random import Random
 from splitbrain import generators as gen
 from splitbrain.generators import Context, Invocation, Pending
 from splitbrain.generators.dry_run import imperfect, quick, simulate
+from splitbrain.generators.timing import with_pairs
 
 READ = {"f": "read"}
 SECOND = 1_000_000_000
@@ -28,6 +29,15 @@ def test_stagger_keeps_its_rate_on_average_and_varies_between_nothing_and_twice_
     assert 0.95 < instants[-1] / (1999 * SECOND) < 1.05
     assert min(distances) < 0.05 * SECOND
     assert 1.9 * SECOND < max(distances) <= 2 * SECOND
+
+
+def test_pairs_go_out_together_and_leave_the_other_operations_where_they_were():
+    paced = gen.stagger(1, gen.repeat(READ), Random(3))
+    alone = times(simulate(gen.limit(60, paced), quick))
+    paired = times(simulate(gen.limit(60, with_pairs(6, paced)), quick))
+    assert paired[5::6] == paired[4::6]
+    del alone[5::6], paired[5::6]
+    assert paired == alone
 
 
 def test_a_pause_of_the_clock_is_not_followed_by_a_burst():

@@ -52,8 +52,6 @@ def samples(release, originals, tmp_path):
 @pytest.mark.parametrize(("release", "command", "then"), list(answers()))
 def test_a_command_answers_as_it_did(splitbrain, samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
-    if (is_real and "adapters/" in command) or (command.startswith("run paxos") and "--rate 5 " in command):
-        command += " --rate 200"  # at its recorded rate, one pair of operations overlaps, or none
     if command.startswith("maelstrom test"):
         command += " --seed 1"  # it has about ten operations, and some seeds draw only reads
     done = conclusive(
