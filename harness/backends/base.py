@@ -43,6 +43,7 @@ class ClearLinks:
     For real servers, the result also has `server_packets` and `client_packets`, the numbers of packets that
     the fault affected. If the fault breaks connections, `strikes` says how often it did, and `struck` lists
     the `time` and the `link` of each break.
+    For other nodes on hosts, `packets` counts those that met a cut or a loss.
     """
 
     fault: str

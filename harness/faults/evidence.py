@@ -151,14 +151,19 @@ def links_silent(observations: Sequence[Observation]) -> bool | None:
 
 
 def links_were_used(observations: Sequence[Observation]) -> bool | None:
-    """Judge a fault of links without probes: it was applied, and is refuted if it has met no message."""
+    """Judge a fault of links without probes: it was applied, and is refuted if it has met no message.
+
+    Only a delay by the kernel has no count, and is taken to work once it is applied.
+    """
     return actions_succeeded("begin")(observations) and _messages_met(observations) != 0
 
 
 def _messages_met(observations: Sequence[Observation]) -> int | None:
     """Return how many of the nodes' messages or packets a fault of links has met, if they were counted."""
     lifted = [each.outcome for each in observations if isinstance(each.action, ClearLinks)]
-    counts = [each[kind] for each in lifted for kind in ("lines", "server_packets") if kind in each]
+    counts = [
+        each[kind] for each in lifted for kind in ("lines", "packets", "server_packets") if kind in each
+    ]
     return sum(counts) if counts else None
 
 

@@ -44,7 +44,8 @@ def test_a_delay_is_judged_as_exactly_as_the_probe_was_timed(measured, delayed):
 
 
 @pytest.mark.parametrize(
-    ("counted", "seen"), [({"lines": 3}, True), ({"server_packets": 1}, True), ({"lines": 0}, None)]
+    ("counted", "seen"),
+    [({"lines": 3}, True), ({"packets": 1}, True), ({"server_packets": 1}, True), ({"lines": 0}, None)],
 )
 def test_a_cut_that_is_too_short_for_a_probe_is_seen_by_the_messages_that_it_met(counted, seen):
     lifted = Observation("end", ClearLinks("cut"), counted)

@@ -68,6 +68,8 @@ class RealLinks(Links):
         self._own_address = addresses[next(iter(here))][0]
         self._other_addresses = {host for host, _, _ in addresses.values()} - {self._own_address}
         self._policies: dict[tuple[str, str], dict[str, LinkPolicy]] = {}
+        self._counters: dict[str, str] = {}
+        """For each fault that has had rules here, the firewall's counter of the packets that it met."""
         residents = Counter(host for host, _, _ in addresses.values())
         self._alone = {node for node, (host, _, _) in addresses.items() if residents[host] == 1}
         """The nodes whose packets can be identified by their address."""
@@ -138,6 +140,8 @@ class RealLinks(Links):
         evidence: dict[str, Any] = self._lapses.lifted(fault)
         if self._proxies is not None:
             evidence |= self._proxies.lift(fault)
+        if any(lifted) and self._firewall is not None and fault in self._counters:
+            evidence["packets"] = self._firewall.counts()[self._counters[fault]]
         return evidence
 
     def _apply(self) -> None:
@@ -146,9 +150,11 @@ class RealLinks(Links):
             policy = combine(policies.values())
             (host, _, _), (peer, _, port) = self._addresses[source], self._addresses[destination]
             if destination in self._here and source in self._alone and (policy.cut or policy.loss):
-                rules.append(
-                    Rule(host, None if self._every_port else port, 1.0 if policy.cut else policy.loss)
-                )
+                match = Rule(host, None if self._every_port else port)
+                for fault in (fault for fault, own in policies.items() if own.cut or own.loss):
+                    counter = self._counters.setdefault(fault, f"fault{len(self._counters)}")
+                    rules.append(match._replace(action="count", counter=counter))
+                rules.append(match._replace(loss=1.0 if policy.cut else policy.loss))
             slow = policy.delay or policy.jitter or policy.duplicate or policy.rate
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))
@@ -164,7 +170,7 @@ class RealLinks(Links):
         """Return how many packets to this host's nodes were dropped or lost, and what proxies did."""
         counts = Counter({} if self._proxies is None else self._proxies.counts())
         counts.update({} if self._firewall is None else self._firewall.counts())
-        return dict(counts)
+        return {name: count for name, count in counts.items() if name not in self._counters.values()}
 
     def locate(self, node: str, port: int | None) -> None:
         """Let proxies know where a node of this host is."""

@@ -178,3 +178,19 @@ def test_a_cut_of_all_ports_spares_a_login_from_the_peers_host(network, tmp_path
             assert not connects(network, "a", "b", PORT, 0.2)
         finally:
             undo_all(tmp_path)
+
+
+def test_a_lifted_cut_says_how_many_packets_it_met(network, tmp_path):
+    addresses = {host: (network.addresses[host], OTHER, PORT) for host in "abc"}
+    with network.inside("b"):
+        links = RealLinks(addresses, ["b"], tmp_path, None)
+        links.prepare(["cut"])
+        try:
+            links.lay("met", [("a", "b", {"cut": True})])
+            links.lay("idle", [("c", "b", {"cut": True})])
+            assert not connects(network, "a", "b", PORT, 0.2)
+            assert links.lift("met")["packets"] > 0
+            assert links.lift("idle")["packets"] == 0
+            assert links.counts().keys() <= {"dropped", "lost"}
+        finally:
+            undo_all(tmp_path)
