@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import signal
 from importlib import import_module
@@ -42,7 +43,18 @@ if TYPE_CHECKING:
 
 DEFAULT_SECONDS = 300.0
 SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
-RUNS_NEED = ("api", "backends.hosts.ssh", "backends.netns.placement", "backends.process_cluster", "cli.run")
+RUNS_NEED = (
+    *("api", "cli.run", "compat.flags"),
+    *(
+        "backends.hosts.ssh",
+        "backends.local.placement",
+        "backends.netns.placement",
+        "backends.process_cluster",
+    ),
+    *("checkers.linearizability.search.choose", "checkers.linearizability.search.compiled.run"),
+    "histories.readers.scanner",
+)
+"""The modules that a run imports only once it needs them."""
 
 
 def usual_backend(system: type[System]) -> str:
@@ -83,6 +95,7 @@ def _warm_main() -> Callable[[Sequence[str]], int]:
     with TemporaryDirectory() as folder:
         build_archive(Path(folder, "agent.pyz"))  # it remembers the bytecode
     main: Callable[[Sequence[str]], int] = import_module("splitbrain.main").main
+    gc.freeze()  # or each fork's first collection would copy all our memory
     return main
 
 

@@ -60,6 +60,13 @@ def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
     assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys()
 
 
+def test_episodes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
+    for asked, expected in ((None, 30.0), (200.0, 200.0)):
+        space = open_space(RunOptions("raft", on="local", rate=asked))
+        first = RandomCases(space, 0, Progress()).next_case(60.0, may_be_heavy=True)
+        assert (first.is_dense, first.options(space).rate) == (False, expected)
+
+
 def test_no_dense_case_depends_on_triggers_alone(paxos, dense):
     assert all(any(fault.when is None for fault in case.plan(paxos).faults) for case in dense)
 

@@ -188,7 +188,11 @@ def test_log_lines_differ_by_their_words_alone():
     ("outcomes", "valid", "said"),
     [
         ([("kill", True), ("pause", True), ("kill", "unknown")], True, "1 of them inconclusive"),
-        ([("kill", True), ("kill", True), ("pause", "unknown")], "unknown", "no valid run had pause"),
+        (
+            [("kill", True), ("kill", True), ("pause", "unknown")],
+            "unknown",
+            "no run that passed had the fault pause",
+        ),
         ([("kill", True), ("pause", True), *[("kill", "unknown")] * 2], "unknown", "2 of 4 runs"),
         ([*[("kill", True)] * 4, ("pause", True), *[("kill", "unknown")] * 2], "unknown", "for one reason"),
     ],

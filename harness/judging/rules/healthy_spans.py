@@ -89,15 +89,17 @@ class Serving:
 
 
 def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
-    """Return the largest sets of members that all reach each other."""
-    import networkx as nx  # noqa: PLC0415  a run without partitions doesn't need it
+    """Return the largest sets of members that all reach each other.
 
-    graph: nx.Graph[str] = nx.Graph()
-    graph.add_nodes_from(healthy)
-    graph.add_edges_from(
-        pair for pair in combinations(healthy, 2) if not any(link in impaired for link in _both(*pair))
-    )
-    return [frozenset(clique) for clique in nx.find_cliques(graph)]
+    A run asks this while its clients wait, and would stall them for a second if it imported networkx then.
+    """
+    cliques = [frozenset(healthy)] if healthy else []
+    for one, other in combinations(healthy, 2):
+        if any(link in impaired for link in _both(one, other)):
+            whole = [each for each in cliques if not {one, other} <= each]
+            split = [each - {name} for each in cliques if {one, other} <= each for name in (other, one)]
+            cliques = whole + [part for part in split if not any(part <= each for each in whole)]
+    return cliques
 
 
 def _alike(healthy: Sequence[str], alive: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:

@@ -87,6 +87,8 @@ class RealCase:
     is_heavy: bool
     episodes: tuple[Episode, ...] = ()
     load: Load | None = None
+    rate: float | None = None
+    """Operations a second, if it has neither the usual load, nor a heavy one, nor a `load` of its own."""
 
     @property
     def is_dense(self) -> bool:
@@ -109,7 +111,7 @@ class RealCase:
                 operation_timeout=options.operation_timeout or load.operation_timeout,
             )
         if not self.is_heavy:
-            return options
+            return replace(options, rate=self.rate or options.rate)
         usual = space.usual[self.workload].spec
         return replace(
             options, rate=HEAVY_RATE_FACTOR * usual.rate, concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency

@@ -16,6 +16,7 @@ and must recover like any run.
 
 from __future__ import annotations
 
+import dataclasses
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
@@ -64,6 +65,12 @@ def has_dense_cases(space: RealSpace) -> bool:
     return (
         can(system, STEPS) and not can(system, FOREIGN) and is_plain and bool(space.faults) and not is_aimed
     )
+
+
+def calmed(space: RealSpace, case: RealCase) -> RealCase:
+    """Return a case of episodes at a calm rate. At the usual one it would cost as much as ten dense cases."""
+    usual = space.usual[case.workload].spec.rate
+    return dataclasses.replace(case, rate=CALM_RATE) if space.varies_load and usual > CALM_RATE else case
 
 
 class DenseCases:

@@ -8,13 +8,14 @@ simulator's cases, which have weather of their own (`dense.py`).
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cached_property
 from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...conclusion.tally import by_reason
 from .coverage import Feature, features_of
-from .dense import DenseCases, has_dense_cases
+from .dense import DenseCases, calmed, has_dense_cases
 from .generate import CaseGenerator
 from .weather import weather_case
 
@@ -32,7 +33,7 @@ WARM_UP_RUNS = 6
 WEATHER_PERIOD = 3
 """Of so many cases of servers, the second has weather."""
 EPISODES_PERIOD = 16
-"""Beside dense cases, one in so many has episodes. At its usual rate it costs as much as five of them."""
+"""Beside dense cases, one in so many has episodes. It takes as long as three of them."""
 BLOCK_SEEDS = 100
 RUNS_KEPT = 3
 """How many runs are kept of each finding, and of each reason for which runs were undecided."""
@@ -46,22 +47,33 @@ class RandomCases:
         self._generator = CaseGenerator(space, seed, progress.points)
         self._random = Random(seed)
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
-        self._dense = DenseCases(space) if has_dense_cases(space) else None
+        self._has_dense = has_dense_cases(space)
         self._turns = count()
         self._untested = list(space.faults)
 
+    @cached_property
+    def _dense(self) -> DenseCases:
+        """Its pilot runs take seconds, during which the first case can run."""
+        return DenseCases(self._space)
+
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
-        progress, turn = self._progress, next(self._turns)
-        if self._dense and turn % EPISODES_PERIOD:
+        turn = next(self._turns)
+        if self._has_dense and turn % EPISODES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
             return self._dense.case(next(self._generator.seeds), seconds, wanted)
-        if _has_weather(self._space, turn) and not self._dense:
+        if self._has_dense:
+            return calmed(self._space, self._episodes(turn, seconds, may_be_heavy=False))
+        if _has_weather(self._space, turn):
             return weather_case(self._space, next(self._generator.seeds), turn // WEATHER_PERIOD, seconds)
+        opening = None if turn else self._generator.opening(seconds)
+        return opening or self._episodes(turn, seconds, may_be_heavy=may_be_heavy)
+
+    def _episodes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
+        progress = self._progress
         if not turn:
             # With the default settings, so that a first finding owes nothing to an unusual one.
-            opening = None if self._dense else self._generator.opening(seconds)  # its load is for servers
-            return opening or self._generator.fresh(seconds, is_plain=True)
+            return self._generator.fresh(seconds, is_plain=True)
         if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]

@@ -50,7 +50,7 @@ START_SECONDS = 3.0
 MOST_FAILURES = 5
 OVERTIME_FACTOR = 1.1
 """Runs that go on after this many times the search's time are cut off. They then need a moment to end."""
-CUT_OFF = "The search's time ran out, when this run had been waiting for the system for longer than others."
+CUT_OFF = "The search ran out of time while this run was still waiting for the system to recover."
 
 
 @dataclass(frozen=True)

@@ -141,8 +141,8 @@ def shrink_run(
     spec, folder = read_record(directory).spec, directory.path.resolve()
     if spec.plan.trials:
         raise UsageError(
-            f"{directory.path} is a run of trials, which has no load or timing to shrink. The run that "
-            "`explore --sweep` names for a finding has just one trial with faults."
+            f"{directory.path} is a run of `explore --sweep`, which has no load or timing to shrink. For "
+            "each finding, the sweep names a run that is already as small as it can be."
         )
     system = prepare_again(spec).resolved.system
     output = output or folder / f"shrunk-{kind}.plan.json"

@@ -90,7 +90,8 @@ def open_space(options: RunOptions) -> RealSpace:
     """Return the space of a search. Options that are unset are varied."""
     if names_running_system(options.settings):
         raise UsageError(
-            "A search starts afresh for each run, so it can't have --at; use `run` or a campaign."
+            "`explore` starts a new cluster for each run, so it can't have --at, which names a system that "
+            "is already running. Use `splitbrain run` or a campaign."
         )
     fixed = replace(options, faults=None, plan=None)
     quiet = replace(fixed, faults=(), seed=0)

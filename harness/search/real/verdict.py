@@ -10,6 +10,8 @@ from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.values import listed
+
 from ...conclusion.doubts import Doubt
 from ...conclusion.summary import Summary, conclude
 from ...conclusion.tally import by_reason
@@ -75,9 +77,10 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
     if untested := [
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]:
-        faults = ", ".join(untested)
+        faults = listed(untested, "or")
+        advice = "Give the search more time with --time-limit."
         doubts.append(
-            Doubt(f"No violation in {runs}, but no valid run had {faults}; allow more --time-limit.")
+            Doubt(f"No violation in {runs}, but no run that passed had the fault {faults}. {advice}")
         )
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
     return conclude(
