@@ -16,11 +16,12 @@ option that can be repeated becomes a list or a dictionary, and its name becomes
 
 To ask whether a test passed, write `verdict.valid is True`, because Python counts the string `"unknown"` as
 true. Under pytest you can also write `assert verdict`, which fails unless the verdict is VALID. Outside of
-pytest a verdict is always true, and only warns if it is not VALID. The same holds for a `CheckResult` and a
-`Verification`.
+pytest, `assert verdict` never fails, and only gives a warning if the verdict is not VALID. The same holds for
+a `CheckResult` and a `Verification`.
 
-`check_linearizable` only searches for a legal order of the operations. Unlike `check`, it doesn't guess the
-model, and doesn't ask whether the history tested anything.
+`check_linearizable` only searches for an order of the operations that explains all their results. Unlike
+`check`, it doesn't guess the data type, and it passes even a history in which too little happened to show a
+bug.
 
 For maintainers: each name is imported on first use, so that `import splitbrain` costs nothing.
 """

@@ -361,7 +361,7 @@ def build_history(
 ) -> History:
     """Build a history from dictionaries, one for each line. `source` names it in error messages.
 
-    Raises `HistoryError` for anything that is not a history (see the module's rules).
+    Raises `HistoryError` if the lines don't form a history, for example if an outcome has no request.
     """
     builder = HistoryBuilder(source)
     for number, line in enumerate(lines, 1):

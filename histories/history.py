@@ -33,17 +33,19 @@ class Operation:
     """One client operation: its invocation and its outcome.
 
     An operation has two lines in the history: its request and its outcome. `invoke` and `complete` are the
-    positions of these lines, counted from 0 and including the nemesis's lines. `complete` is None if there is
-    no outcome. One operation came before another if its `complete` is smaller than the other's `invoke`.
-    Verdicts name an operation by `invoke`, while `index` is its place in the `History`.
+    positions of these lines, counted from 0 and including the lines that record faults. `complete` is None if
+    there is no outcome. One operation came before another if its `complete` is smaller than the other's
+    `invoke`. The "position" that a verdict gives for an operation is its `invoke`. `index` counts only
+    operations, so `history[op.index]` gives that operation.
 
     `status` is "ok" (it happened), "fail" (it did not) or "info" (it may have, or may yet). `value` is its
     argument, and `result` is what it returned, or None unless it is ok. `applied` is False for a
     compare-and-set that was answered, but found another value and so changed nothing. `error` is the error
     that the client logged, if any.
 
-    `time` and `end_time` are time stamps, in nanoseconds if their unit is known. They don't order operations.
-    Only checks about time use them, such as those of leases and liveness.
+    `time` and `end_time` are time stamps, in nanoseconds if their unit is known. The order of operations
+    comes from their positions, and not from these times. Only checks about durations use the times, such as
+    whether a lease expired too early.
     """
 
     index: int
@@ -161,8 +163,8 @@ class History(Sequence[Operation]):
     """Operations in invocation order. Supports `len`, indexing, slicing and iteration.
 
     Use it like a read-only list of `Operation` objects, as in `[op for op in history if op.status == "ok"]`.
-    The nemesis's lines are not among these: you find them in `nemesis`, each with its "position" in the file.
-    `notes` has remarks on how the file was read.
+    Lines that record a fault are not operations. You find them in the attribute `nemesis`, each with its
+    "position" in the file. `notes` has remarks on how the file was read.
 
     For maintainers: the operations are stored in columns (`array('q')`, one entry per operation): `process`;
     `f` and `key`, ids into the tables `functions` and `keys`; `status` (0 ok, 1 fail, 2 info); `invoke` and

@@ -65,9 +65,9 @@ def read_history(
     """Read a history from a file or a pipe, or from the folder of a run or of a Jepsen test.
 
     By default the `format` is recognised from the content, whatever the file is called. `keyed` says whether
-    each value is a pair of key and value, as with `jepsen.independent`. `names` says what your own names for
-    fields and operations mean. `data_types` lists the operations of each model that you expect, so that
-    common synonyms get those names.
+    each value is a pair of key and value, as Jepsen writes them in tests with several keys. `names` says what
+    your own names for fields and operations mean. `data_types` lists the names of the operations of each
+    model that you expect. If the file uses a common synonym for one of them, the operation is renamed.
 
     With `tolerate_torn`, a last entry that was cut off is left out, and the history's `notes` say so.
     `MemoryLimitError` is raised if this process needs more than `max_memory_mb` megabytes.

@@ -11,11 +11,13 @@ process and in simulation. Its methods are named after the events that call them
     wrote_TYPE(*fields)    when `persist` writes a record, and again for each record at a restart. Change
                            durable state only here
 
-Fields are JSON values, and are passed by name. A request whose fields don't fit the method is refused, and
-such a message from another node is dropped.
+The fields of a request, message or record are JSON values, and the method gets them as keyword arguments. If
+they don't fit its parameters, a client's request is refused, and a message from another node is dropped.
 
-A message or an answer leaves the node only when all records that the node wrote before are on its disk. Pass
-`after=record` to wait only for that record, or `after=None` to wait for nothing.
+A node writes a record to its disk with `record = self.persist(...)`. By default, a message or an answer
+leaves the node only when all records that the node wrote before are safely on disk. To wait for only that one
+record, pass `after=record` to `self.send`, `self.answer` or `self.reply`. With `after=None` they don't wait
+at all.
 
 Every node has these attributes:
 
@@ -27,11 +29,12 @@ Every node has these attributes:
                  repeating.
 
 A `System` says which nodes there are. `Role(Copy, 3, least=2)` makes three nodes of the class `Copy` in a
-single run. A search also tries smaller clusters, down to `least`, and may grow a role of three or four nodes
-to five. To keep the size, say `fixed=True` or pass `--nodes`.
+single run. `splitbrain explore` also tries smaller clusters, down to `least`, and may grow a role of three or
+four nodes to five. To keep the size, say `fixed=True` or pass `--nodes`.
 
-Your file is sent to the nodes, together with the modules that it imports from its own folder. Of splitbrain
-it may import only `splitbrain.systems`. If it imports another package, that has to be installed on each host.
+The file with your classes is sent to the nodes, together with the modules that it imports from its own
+folder. It may import `splitbrain.systems`, but no other part of splitbrain. If it imports another package,
+that has to be installed on each host.
 
 For maintainers: this package imports only the standard library, never the harness, because it is shipped to a
 host as one zipapp and runs there alone.

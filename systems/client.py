@@ -75,9 +75,10 @@ class Requests:
     `value` of the answer, or the operation's own value if the answer has none. Override `request` and
     `result` to use another format.
 
-    `functions` are the operations that the system supports, or all if you name none. After an error whose
-    code is in `again_on`, the client tries again with a new request. An operation in `unrepeatable` is never
-    sent to a second node while the first may still apply it.
+    `Requests("read", "write")` names the operations that the system supports. Without names, it supports all.
+    The keyword `again_on` lists the error codes after which the client tries again with a new request. The
+    keyword `unrepeatable` lists the operations that must not be sent to a second node while the first node
+    may still apply them.
     """
 
     def __init__(

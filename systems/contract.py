@@ -215,11 +215,11 @@ ClientEvent: TypeAlias = Invoke | Received | TimerFired | Unreachable | Disconne
 
 
 class Complete(NamedTuple):
-    """End the open operation.
+    """What a `Client` returns to end the operation that it has in progress.
 
     `type` is "ok" (it happened and returned `value`), "fail" (it definitely did not happen) or "info" (it may
-    or may not happen, at any later time). `fields` are copied into the history line, such as `{"applied":
-    False}` for a cas that compared unequal.
+    or may not happen, at any later time). `fields` are copied into the operation's line in the history, such
+    as `{"applied": False}` for a compare-and-set that found another value.
     """
 
     type: str

@@ -137,8 +137,9 @@ REQUESTS: Mapping[str, str] = {
 class KeyValueRequests(Requests):
     """Maps register and key-value operations to requests.
 
-    Two of Maelstrom's errors count as answers. A read that gets "no such key" (20) has read null. A
-    compare-and-set that gets that error, or "precondition failed" (22), has found another value.
+    Two error codes are recorded as results, and not as failures. A read that gets the error 20, "no such
+    key", has read null. A compare-and-set that gets 20 or 22, "precondition failed", has found another value
+    than it expected.
     """
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:

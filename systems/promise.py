@@ -177,9 +177,10 @@ class Run:
 class Broken(NamedTuple):
     """A violation of a property: a short code, a sentence, and the notes or operations that prove it.
 
-    Each cited note or operation comes with a remark of a few words. The code `LIVE` is special: it says that
-    the system made no progress. On real processes a busy machine could be to blame for that, so there it
-    makes the run UNKNOWN instead of INVALID.
+    `kind` is the code. `cited` holds pairs of a note or operation and a short remark on it, such as
+    `(note, "is elected")`. The code `LIVE` is special: it says that the system made no progress. On real
+    processes a busy machine could be to blame for that, so there `LIVE` makes the run UNKNOWN instead of
+    INVALID.
     """
 
     kind: str

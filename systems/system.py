@@ -42,11 +42,12 @@ class NotePattern:
 
 @dataclass(frozen=True)
 class Leader(NotePattern):
-    """Identifies the leader of a group from notes.
+    """Tells splitbrain how to recognise the leader, so that faults can aim at it.
 
-    splitbrain looks at the newest note of this kind that each node has written with `self.note`. If it has
-    the given fields, that node says that it leads. If several do, the leader is the one whose note has the
-    highest value in the field `rank_by`, such as the term.
+    Suppose that your nodes report each change of role, as in `self.note("role", role="leader", term=3)`. Then
+    put `Leader("role", {"role": "leader"}, rank_by="term")` into your system's `leaders`. A node counts as
+    the leader if its newest "role" note has `role="leader"`. If that is true of several nodes, splitbrain
+    takes the one with the highest `term`.
     """
 
     rank_by: str | None = None
@@ -56,14 +57,15 @@ class Leader(NotePattern):
 class Bug:
     """A bug that is planted on purpose, to see whether a test finds it. `--bug NAME` switches it on.
 
-    Write a subclass of your node that gets one rule wrong, and name it in `changes`, under the role that it
-    replaces. `verdicts` are the kinds of violation that the bug should cause. Two bugs can be combined if
-    they override different methods. If you leave `changes` out, the code stays correct, and the "bug" only
-    shows what happens under faults that the system doesn't claim to tolerate.
+    Write a subclass of your node that gets one rule wrong. Pass it in `changes`, a dictionary from the name
+    of a role to the class that this role then uses. `verdicts` are the kinds of violation that the bug should
+    cause. Two bugs can be combined if they override different methods. If you leave `changes` out, the code
+    stays correct, and the "bug" only shows what happens under faults that the system doesn't claim to
+    tolerate.
 
     If the bug needs exact timing, put a fault plan into the folder `plans` beside the system's file, and give
-    its name in `plan`. Otherwise a run has to name its faults. `options` are further defaults of `run` for
-    this bug, such as `{"time_limit": 10}`.
+    its name in `plan`. Without a plan, choose the faults with `--faults` when you run the bug. `options` are
+    further defaults of `run` for this bug, such as `{"time_limit": 10}`.
     """
 
     name: str

@@ -114,9 +114,9 @@ class Part:
 class Up:
     """The nodes that are up and connected. `System.serves` gets it, and says whether they are enough.
 
-    For a role called `server`, `up.server` is a `Part`, and `up.server.majority` says whether most of its
-    nodes are up. `up.members` is the `Part` of all nodes together, and `up.names` has the names of those that
-    are up.
+    It has an attribute for each role. For a role called `server`, `up.server.majority` says whether most
+    servers are up, `up.server.all` whether all are, and `up.server.count` how many are. `up.members` answers
+    the same questions for all roles together. `up.names` has the names of the nodes that are up.
     """
 
     def __init__(self, members: Sequence[Member], names: Collection[str]) -> None:

@@ -19,7 +19,7 @@ ACTIONS = ("r", "w", "append", "add")
 
 
 def act(f: str, value: Json, argument: Json) -> tuple[Json, Json]:
-    """Return a cell's value after an action, and the action's result."""
+    """Apply one step of a transaction, such as "append", to a value. Return the new value and the result."""
     if f == "append":
         return [*(value or []), argument], argument
     if f == "add":
@@ -87,7 +87,7 @@ def _actions(command: Body) -> list[tuple[str, Json, Json]]:
 
 
 def fits(f: str, found: Json, argument: Json) -> bool:
-    """Return whether an action is valid for a cell's current value."""
+    """Return whether one step of a transaction, such as "append", can be applied to the value `found`."""
     if f == "append":
         return found is None or isinstance(found, list)
     return f != "add" or all(isinstance(each, (int, float)) for each in (found or 0, argument))

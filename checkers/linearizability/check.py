@@ -103,8 +103,8 @@ def check_linearizable(
     """Decide whether a history is linearizable with respect to a model, and prove it.
 
     Every key begins with the value `initial`, except those that `initials` lists as pairs of key and value.
-    With `nil_reads="any"`, a read of null is always legal, as in Knossos. With `failed_cas="observed"`, a
-    failed compare-and-set proves that the key had another value.
+    With `nil_reads="any"`, a read of null is always legal, as in Jepsen's checker Knossos. With
+    `failed_cas="observed"`, a failed compare-and-set proves that the key had another value.
 
     The verdict is unknown if the check takes more than `timeout` seconds, or if this process needs more than
     `max_memory_mb` megabytes.

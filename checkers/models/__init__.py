@@ -2,15 +2,15 @@
 
 Subclass `Model`, as docs/models.md shows. A state is a JSON value or anything hashable, and `step` must
 not change it in place. `None` is a state like any other, so a `step` that forgets to return accepts
-everything. No time limit can interrupt a `step` that never ends.
+everything. If your `step` never returns, the check hangs despite any time limit.
 
-Your model gets arguments and results as the file has them. The built-in models get common shapes converted
-first, so that a cas of `{"old": 1, "new": 2}` becomes `[1, 2]`. Set `takes_conventions = True` if you want
-that too.
+Your model gets arguments and results exactly as the history's file has them. For the built-in models,
+splitbrain first converts common notations, so that a compare-and-set of `{"old": 1, "new": 2}` becomes
+`[1, 2]`. Set `takes_conventions = True` if you want that too.
 
 You can also import a built-in model from here, such as `FifoQueue`, and subclass it. Give the subclass its
-own `name`, and add any new operation to `functions`. The state of a register or a counter is its value, that
-of a queue, stack or set is a tuple, and that of a bank is a dictionary of balances.
+own `name`, and add any new operation to `functions`. The state of a register or a counter is its value. A
+queue, stack or set has a tuple as its state, and a bank has a dictionary of balances.
 
 For maintainers: `catalog.py` lists the model classes, and each is loaded on first use.
 """

@@ -68,9 +68,9 @@ class Call(NamedTuple):
     """One operation as a model sees it.
 
     `known` is False for an operation that never returned; its `result` is then meaningless. `applied` is
-    False for one that returned a negative result, such as a cas that compared unequal. `process` is the
-    caller, or None unless the model sets `by_process`. `key` is the identity of the operation's key, or None
-    if each key is a separate object.
+    False for an operation that was answered but declined, such as a compare-and-set that found another value.
+    `process` is the client if the model sets `by_process`, and otherwise None. `key` identifies the
+    operation's key. It is None if each key is checked separately, which is the default.
     """
 
     f: str
@@ -83,7 +83,7 @@ class Call(NamedTuple):
 
 
 class Access(NamedTuple):
-    """A call that is fully described as an access to one register.
+    """What `Model.access` returns for a call that only reads or writes one stored value, a *register*.
 
     If `reads` is given, the call is legal only if the register holds that value. If `differs` is given, it is
     legal only if the register holds another value than that. Afterwards the register holds `writes`, or is

@@ -49,8 +49,9 @@ JEPSEN_FORMATS = ("edn", "jepsen-log")
 def choose(history: History, budget: Budget | None = None, *, sequential: bool = False) -> str:
     """Return the name of the most likely model for a history.
 
-    With `sequential`, a model that is checked for linearizability is preferred to one with a weaker
-    guarantee. `check` asks for that if you name a consistency level or an initial value.
+    Several models may fit the same operations. With `sequential=True`, a model that requires linearizability
+    is preferred to a model that requires less. `splitbrain check` sets this option if you name a consistency
+    level or an initial value.
 
     Raises:
         BudgetExceeded: the time or memory limit is reached.

@@ -9,11 +9,11 @@ from ..result import Valid, truth_of
 
 @dataclass(frozen=True)
 class Verification:
-    """Whether a certificate proves what it claims.
+    """The result of `verify`: whether a certificate, the stored proof of a verdict, is correct.
 
     `holds` is True if the certificate proves its verdict, False if it doesn't, and "unknown" if time or
-    memory ran out. `reason` explains that, and says what the certificate assumes. `checked` is the number of
-    operations, or of events that nodes reported, which the proof uses.
+    memory ran out. `reason` explains that, and says what the certificate assumes. `checked` says how many
+    operations the proof uses, or how many of the nodes' own reports.
     """
 
     holds: Valid

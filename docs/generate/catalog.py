@@ -82,9 +82,9 @@ def _systems() -> str:
         "Reference systems",
         paragraph(
             """These are small implementations of published protocols, to learn from and to try splitbrain on.
-            The same code runs as real processes and in simulation. Most come with seeded bugs, each of which
-            removes one rule of the protocol. `splitbrain bugs SYSTEM` lists them, and `--bug NAME` switches
-            one on."""
+            The same code runs as real processes and in simulation. Most come with *seeded bugs*, which are
+            planted on purpose: each removes one rule of the protocol. `splitbrain bugs SYSTEM` lists them,
+            and `--bug NAME` switches one on."""
         ),
         table(
             ("system", "what it is"), [(f"[{name}](#{name})", each.summary) for name, each in systems.items()]
@@ -159,7 +159,8 @@ def _workloads() -> str:
         ),
         paragraph(
             """Change an option with `--workload-option NAME=VALUE`. A system can set its own defaults, as in
-            `defaults = {"workload_options": {"register": {"cas_absent": True}}}`."""
+            `defaults = {"workload_options": {"register": {"cas_absent": True}}}`. The option `mix=1` leaves
+            out unusual operations, such as a transfer from an account to itself."""
         ),
         "## Values that a system can take",
         paragraph(
@@ -192,8 +193,9 @@ def _faults() -> str:
     return page(
         "Faults",
         paragraph(
-            """[Choose faults](../../faults.md) shows how to use these, and how to set their parameters. Not
-            every fault works on every system. `splitbrain faults SYSTEM` lists those that yours can get."""
+            """[Choose faults](../../faults.md) shows how to use the faults below, and how to set their
+            parameters. Not every fault works on every system. `splitbrain faults SYSTEM` lists those that
+            yours can get."""
         ),
         *sections,
     )
@@ -212,7 +214,10 @@ def _models() -> str:
             which begins with its exact rules. If none fits, [write your own](../../models.md)."""
         ),
         "## Data types",
-        "A history is valid if it is linearizable for the data type. When you log one, keep to these rules:",
+        paragraph(
+            """With these models, a history is valid if one copy of the data, handling one operation at a
+            time, could have given its answers. When you log a history, keep to these rules:"""
+        ),
         '- Values are JSON, so `1`, `1.0`, `true` and `"1"` are four different values.\n'
         "- An operation that ran and found nothing is `ok`, such as a dequeue that returns null.\n"
         '- A compare-and-set that found another value is `ok` too, and has the field `"applied": false`.\n'
@@ -221,9 +226,9 @@ def _models() -> str:
         listed(BUILT_IN),
         "## Weaker guarantees",
         paragraph(
-            """These models check the tests of Jepsen and Maelstrom that don't claim linearizability. Many of
-            them need a last look at the data, after all faults have ended. Mark those last operations with
-            `"final": true`, or with `:final? true` in EDN."""
+            """These models are for systems that guarantee less than linearizability, and follow the tests of
+            Jepsen and Maelstrom. Many of them need the clients to read the data once more, after all faults
+            have ended. Mark those last operations with `"final": true`, or with `:final? true` in EDN."""
         ),
         listed(WORKLOADS),
     )
@@ -252,11 +257,11 @@ def _properties() -> str:
         ),
         "## Other properties",
         paragraph(
-            """Some of these look at what the nodes say about themselves. A node in Python says it in a note,
-            as in `self.note("holds", lock="x", token=7)`, and a server says it in an
-            [event](../../applications.md#does-my-job-queue-lose-jobs). The table writes that note as `holds
-            {lock, token}`. Where the table lists several notes for a property, the first is required. The
-            others are optional, and let it check more."""
+            """Some of these properties check what the nodes report about themselves. A node in Python reports
+            in a *note*, as in `self.note("holds", lock="x", token=7)`, and a server in an
+            [event](../../applications.md#does-my-job-queue-lose-jobs). The table writes that note as
+            `holds {lock, token}`. Where the table lists several notes for a property, your nodes must write
+            the first. With the other notes, more can be checked."""
         ),
         table(("property", "it holds if", "notes"), rows),
     )
@@ -275,12 +280,16 @@ def _isolation() -> str:
     ]
     return page(
         "Isolation levels and anomalies",
-        "[Check transactions](../../transactions.md) explains the common levels. The names are Elle's.",
+        paragraph(
+            """[Check transactions](../../transactions.md) explains the common levels. The names are those of
+            Elle, Jepsen's checker of transactions."""
+        ),
         "## Levels",
         paragraph(
             """A level forbids the anomalies in its own row, and all those of the levels that it includes. An
-            anomaly ends in `-process` if it depends on the order of one client's transactions, and in
-            `-realtime` if it depends on one transaction having ended before another began."""
+            anomaly's name ends in `-process` if the anomaly depends on the order of one client's
+            transactions, and in `-realtime` if it depends on one transaction having ended before another
+            began."""
         ),
         table(("level", "includes", "also forbids"), weaker),
         "## Anomalies",
@@ -290,9 +299,9 @@ def _isolation() -> str:
         table(("in JSON", "anomaly"), with_predicates),
         "## Elle's other names",
         paragraph(
-            """Some of Elle's levels lie between two that splitbrain can decide. A history is VALID at such a
-            level if it has the stronger one, and INVALID if it lacks the weaker one. Otherwise the check is
-            refused."""
+            """splitbrain can't check some of Elle's levels directly, but it can check a stronger and a weaker
+            level. A history is VALID if it meets the stronger level, and INVALID if it fails even the weaker
+            one. If it lies in between, splitbrain refuses to give a verdict."""
         ),
         table(("name", "here"), others),
     )

@@ -26,10 +26,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class SetLinks:
-    """Apply a policy to each directed link (source, destination), under the name of a fault.
+    """An action that disturbs the messages on some links, each of which leads from one node to another.
 
-    A policy says what happens to the link's messages, such as a cut or a delay. If two faults have one on the
-    same link, both apply. A fault's new policy replaces its earlier one.
+    `links` gives each link (source, destination) a `LinkPolicy`, such as a cut or a delay. `fault` names the
+    fault that these policies belong to. If two faults disturb the same link, both policies apply, so two
+    delays add up. If one fault sets a link twice, its second policy replaces its first.
     """
 
     fault: str
@@ -38,7 +39,7 @@ class SetLinks:
 
 @dataclass(frozen=True)
 class ClearLinks:
-    """Remove all link policies of a fault. Outcome: {"links": n}.
+    """An action that undoes all `SetLinks` of a fault. Its result counts the links: {"links": n}.
 
     For real servers, the result also has `server_packets` and `client_packets`, the numbers of packets that
     the fault affected. If the fault breaks connections, `strikes` says how often it did, and `struck` lists

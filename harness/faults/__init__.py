@@ -5,9 +5,9 @@ cluster itself. Its method `begin` returns the actions that start and end the fa
 they worked. splitbrain performs the actions, so it can always end the fault, even after an error.
 
 If your fault only changes what happens to messages, subclass `LinkFault` instead. Return something like
-`LinkPolicy(delay=0.3, loss=0.1)` from its method `policy`, and you are done.
+`LinkPolicy(delay=0.3, loss=0.1)` from its method `policy`.
 
-Name your class wherever a fault can stand, as in `--faults kill,./mine.py:Mine`.
+To use your fault, give its file and class in place of a fault's name, as in `--faults kill,./mine.py:Mine`.
 
 For maintainers: this package also has fault plans, and the nemesis that executes them. Jepsen mixes faults
 into the operation generator. Here the plan is separate data, so that it can be shrunk and replayed. Faults

@@ -44,9 +44,9 @@ if TYPE_CHECKING:
 class Injection:
     """What `Fault.begin` returns: the actions that begin and end one occurrence of the fault.
 
-    `nodes` are the nodes that it hits. `took_effect` and `has_ended` say how to see that the actions worked.
-    splitbrain can tell from the actions which nodes are unavailable meanwhile. List any others that are in
-    `lost`.
+    `nodes` are the nodes that the fault hits. `took_effect` and `has_ended` say how to see that the actions
+    worked. splitbrain knows that a node which is killed or paused can't answer. If your fault keeps further
+    nodes from answering, list them in `lost`, so that their silence is expected.
 
     For maintainers: a kill, power cut or pause holds its node until a later `Restart` or `Resume` releases
     it. An `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up;
@@ -84,7 +84,7 @@ class Room(NamedTuple):
 
 
 class Draw(NamedTuple):
-    """A random occurrence: its target and its parameters."""
+    """What `Fault.draw` returns: a target and parameters that were chosen at random."""
 
     target: Target
     parameters: Mapping[str, Any]

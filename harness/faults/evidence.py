@@ -62,9 +62,10 @@ Judge: TypeAlias = Callable[[Sequence[Observation]], bool | None]
 class Evidence:
     """Says how splitbrain can see that a fault has really begun, or has really ended.
 
-    splitbrain sends test messages, called probes, over some of the `links`, and prefers those that come
-    first. It waits `within` seconds for each. With `counters`, it also reads how many messages each link has
-    dropped or delayed.
+    `links` lists pairs of nodes, the most important first. splitbrain sends test messages over some of these
+    links, and waits `within` seconds for each message. With `counters`, it also reads how many messages each
+    link has dropped or delayed. The function `judge`, such as `links_silent`, gets these observations. It
+    returns True or False, or None if it needs more of them.
     """
 
     judge: Judge
@@ -140,8 +141,8 @@ def processes_run(observations: Sequence[Observation]) -> bool | None:
 def links_silent(observations: Sequence[Observation]) -> bool | None:
     """Confirm that a partition worked: test messages over the cut links did not arrive in time.
 
-    A short partition may end before a test message has timed out. In that case it counts as confirmed if it
-    stopped some of the nodes' own messages.
+    A short partition may end before a test message has timed out. In that case the partition counts as
+    confirmed if it stopped some of the nodes' own messages.
     """
     probes = _probes(observations, "on")
     if any(probe.outcome["arrived"] for probe in probes):

@@ -1,7 +1,8 @@
-"""Compose the operations of a workload from small generators, under the names that Jepsen uses.
+"""Compose a workload from small *generators*, which say what the clients send next. The names are Jepsen's.
 
 To try a generator without a cluster, pass it to `simulate`, which answers each operation after ten
-nanoseconds. The examples below do so through these two helpers:
+nanoseconds. The examples below call it through two helpers. `invoked` returns the operations that were sent,
+and `ops` lists them as text:
 
 >>> from random import Random
 >>> from splitbrain import generators as gen
@@ -14,8 +15,8 @@ nanoseconds. The examples below do so through these two helpers:
 ...     return " ".join(f"{each.f}{each.value or ''}" for each in sent)
 
 Ordinary Python values are generators. A dictionary gives one operation: `f` is its name, and it may have a
-`key` and a `value`. A list gives the operations of its members in turn. A function is asked for a new
-generator again and again, until it returns `None`.
+`key` and a `value`. A list gives the operations of its members in turn. A function is called again and again,
+and each value that it returns is used as a generator, until it returns `None`.
 
 >>> write = [{"f": "w", "value": number} for number in range(1, 10)]
 >>> ops([{"f": "read"}, write[:2], {"f": "read"}])
@@ -23,7 +24,7 @@ generator again and again, until it returns `None`.
 >>> ops(lambda context: {"f": "late"} if context.time < 30 else None, concurrency=1)
 'late late late'
 
-These decide how often an operation comes:
+The following functions decide how often an operation comes:
 
 >>> ops(gen.limit(3, write)), ops(gen.once(write))
 ('w1 w2 w3', 'w1')
@@ -36,7 +37,7 @@ These decide how often an operation comes:
 >>> len(invoked(gen.process_limit(5, gen.repeat({"f": "ping"})), crashing, concurrency=2))
 5
 
-These choose among several generators:
+These functions choose among several generators:
 
 >>> reads = gen.repeat({"f": "r"})
 >>> ops(gen.limit(12, gen.mix([reads, write], Random(1), weights=[2, 1])))
@@ -46,7 +47,7 @@ These choose among several generators:
 >>> ops(gen.any_of([gen.sleep(1), {"f": "slow"}], {"f": "quick"}))
 'quick slow'
 
-These decide when an operation comes. Their arguments are seconds:
+These functions decide when an operation comes. Their times are in seconds:
 
 >>> [each.time / 1e9 for each in invoked(gen.time_limit(1, gen.delay(0.3, reads)))]
 [0.0, 0.3, 0.6, 0.9]
@@ -54,8 +55,8 @@ These decide when an operation comes. Their arguments are seconds:
 >>> round(apart[-1].time / 1e9 / 1000, 1)
 0.5
 
-Each client is a *thread*, which has one operation open at a time. These generators say which thread does
-what, and make threads wait for each other:
+Each client is a *thread*, which has one operation in progress at a time. The following functions say which
+thread does what, and make threads wait for each other:
 
 >>> def by_process(generator, **options):
 ...     return sorted((each.process, each.f) for each in invoked(generator, **options))
@@ -70,7 +71,7 @@ True
 >>> ops(gen.then(write[:3], {"f": "last"})) == ops([write[:3], gen.synchronize({"f": "last"})])
 True
 
-These change operations, or leave some out:
+These functions change operations, or leave some out:
 
 >>> ops(gen.map_operations(lambda each: each._replace(value=10 * each.value), write[:3]))
 'w10 w20 w30'

@@ -261,7 +261,7 @@ _FIELDS = frozenset({"f", "key", "value", "process"})
 
 
 def lift(value: Liftable) -> Generator:
-    """Return `value` as a generator; see the head of this module.
+    """Return `value` as a generator; it may be a dictionary, a list or a function.
 
     Raises:
         GeneratorError: it is none of the liftable kinds, or a dict that is not an operation.

@@ -128,7 +128,8 @@ def until_ok(generator: Liftable) -> Generator:
 def process_limit(count: int, generator: Liftable) -> Generator:
     """End the generator before it uses more than `count` distinct processes.
 
-    After a timeout, a client goes on under a new process number, as in Jepsen. So this also limits the number
-    of operations with an unknown outcome, which are what makes a history hard to check.
+    After a timeout, a client goes on under a new process number, as in Jepsen. So `count` also limits the
+    number of operations with an unknown outcome. That helps, because such operations make a history slow to
+    check.
     """
     return ProcessLimit(lift(generator), count, frozenset())

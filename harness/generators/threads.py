@@ -188,5 +188,5 @@ def then(first: Liftable, second: Liftable) -> Generator:
 
 
 def phases(*generators: Liftable) -> Generator:
-    """Run the generators one after the other, each when no operation of the last is open."""
+    """Run the generators one after the other. Each begins when all earlier operations have ended."""
     return lift([synchronize(each) for each in generators])

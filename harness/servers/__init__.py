@@ -37,19 +37,20 @@ Your adapter needs a method for each operation of its workloads:
                      `access_key` and `secret_key` that the server is started with
 
 What a method returns is recorded as the operation's result. If it returns `None`, the value that it was
-called with is recorded instead. If two of your workloads have an operation of the same name, put the
-workload's name in front: the workload `lock` calls `lock_read` rather than `read`.
+called with is recorded instead. If two workloads need different methods for an operation of the same name,
+put the workload's name in front: if you define `lock_read`, the workload `lock` calls it instead of `read`.
 
 Each client has its own `db`, which is whatever `connect` returned. Keep a client's state, such as its locks
 and its open transaction, on that object. What your methods print goes to `nodes/clients.log` in the run's
 folder.
 
 If your queue delivers unacknowledged messages again, a dequeue that timed out can't have removed a message.
-Raise `Failed` for it in that case. Otherwise the checker excuses one lost message for each such timeout.
+So let your `dequeue` raise `Failed` after a timeout. Otherwise the checker has to assume that each such
+dequeue may have taken a message, and can miss that the queue has lost one.
 
 To test a compose project with operations of your own, set `compose = "compose.yaml"` in your adapter, and
-leave out `start`. Clients then connect to the services that expose `port`, or to those that you name in
-`clients_use`.
+leave out `start`. Clients then connect to the services that expose `port`, or to the services that you name
+in `clients_use`.
 """
 
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance

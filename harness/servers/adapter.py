@@ -98,11 +98,12 @@ def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> An
     """Turn a method of an adapter into a fault: `step_down(self, db)` becomes `--faults step-down`.
 
     The method gets a new connection to the node that the fault hits, which with `on="leader"` is the leader.
-    It is called again as long as it raises or returns False. What it returns is kept as the fault's evidence.
-    `role` says which nodes may be hit. By default they are those that clients talk to.
+    The method is called again as long as it raises or returns False. What it returns is stored as evidence
+    that the fault took effect. `role` limits the fault to the nodes of one role, by default the role that
+    clients talk to.
 
-    If it never succeeds, the run is UNKNOWN. In a fault plan, the parameter `every` calls it again after that
-    many seconds.
+    If the method never succeeds, the run is UNKNOWN. To have it called every two seconds while the fault
+    lasts, give the fault the parameter `"every": 2` in a fault plan.
     """
     if on not in ("any", "leader") or not (method is None or callable(method)):
         raise ValueError('write @maintenance or @maintenance(on="leader")')
@@ -129,17 +130,18 @@ class Handover(Client):
 class Servers(System):
     """The base class of adapters. It needs `port`, `start`, `connect` and a method for each operation.
 
-    If such a method returns, its operation has succeeded. If it raises `Failed`, the operation certainly had
-    no effect. After any other exception, or a timeout, the outcome is unknown, and the client gets a new
-    connection.
+    If the method of an operation returns, the operation has succeeded. If it raises `Failed`, the operation
+    certainly had no effect. After any other exception, or a timeout, the outcome is unknown, and the client
+    gets a new connection.
 
     `start`, `files`, `prepare` and `environment` are called before anything starts, and only describe the
     nodes. All other methods run in a separate process, with a thread for each client, and may be `async`.
 
     An adapter can also set the attributes of `splitbrain.systems.System`, such as `settings`, `variations`
-    and `promises`. With `defaults` it chooses its own defaults for the options `on`, `faults`, `time_limit`,
-    `rate`, `concurrency`, `operation_timeout`, `workload_options` and `skip_idle`. splitbrain expects a
-    cluster to answer whenever a majority of its nodes is up; override `serves` if yours has another rule.
+    and `promises`. Its dictionary `defaults` can change the defaults of the options `on`, `faults`,
+    `time_limit`, `rate`, `concurrency`, `operation_timeout`, `workload_options` and `skip_idle`. splitbrain
+    expects a cluster to answer whenever a majority of its nodes is up; override `serves` if yours has another
+    rule.
     """
 
     splitbrain_capabilities = (OWN_FILES, OWN_CLIENT, BUILDS, FOREIGN)

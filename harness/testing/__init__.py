@@ -10,8 +10,8 @@ you have kept, and `assert_consistent` checks a history. Each raises an `Asserti
 VALID.
 
 With Hypothesis, draw simulated runs from the strategy `cases`, and pass each to `simulate_case`. Hypothesis
-then shrinks your own operations and settings together with the faults. Switch its `deadline` off, since some
-runs take a second. docs/examples/test_quorums.py is an example.
+then shrinks your own operations and settings together with the faults. Switch Hypothesis's `deadline` off,
+since some runs take a second. docs/examples/test_quorums.py is an example.
 
 Under pytest, the fixtures `simulator` and `deployer` take the same arguments as `simulate` and `deploy`.
 `simulator` also obeys the options `--splitbrain-seeds N` and `--splitbrain-replays DIR`, which are called

@@ -22,11 +22,11 @@ class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not
 
 
 class ViolationFound(SimulationFailure):
-    """A property was violated. The text is the story of the run, and where its replay file is.
+    """A property was violated. The message describes the failing run, and names its replay file.
 
     `kinds` lists the codes of the violations, such as "LIN" for "not linearizable". `seed` is the seed of the
-    failing run, or None after a replay. `narrative` tells the shrunk run step by step, and `path` is the file
-    from which you can replay it.
+    failing run, or None after a replay. `narrative` describes the smallest failing run that was found, step
+    by step. `path` is the file from which you can replay that run.
     """
 
     def __init__(

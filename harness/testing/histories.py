@@ -65,8 +65,8 @@ def assert_linearizable(
     """Fail unless a history is linearizable. The arguments are those of `assert_consistent`.
 
     `initial` is the value with which each key begins, if that is not the model's usual one. If you pass the
-    folder of a run, only its history is checked. To require its other properties and its sanity checks too,
-    use `assert_consistent`.
+    folder of a run, only its history is checked. To require that the run passed all its other checks too, use
+    `assert_consistent`.
 
     Returns:
         The result of the check, with its certificate.

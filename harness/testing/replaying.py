@@ -49,8 +49,8 @@ def replay(
     """Run a replay file again, and fail if a property is still violated.
 
     The replay file says which system to run, and with which seeded bugs. To run another system, pass it as
-    `tested`. To change the bugs, pass `bugs`: `replay("forget-vote.json", bugs=())` checks that the system
-    passes without the bug.
+    `tested`. To switch other seeded bugs on, or none, pass `bugs`: `replay("forget-vote.json", bugs=())`
+    checks that the system passes without the bug.
 
     After a change to your code, the recorded run may pass by luck. So similar runs are then tried too, for at
     most `seconds`, which is 25 by default.

@@ -61,10 +61,11 @@ SHRINK_SECONDS = 5.0
 class Simulation:
     """Statistics of the runs of a passing test. `virtual` is seconds of simulated time.
 
-    `outcomes` says how many operations ended as ok, fail and info. `milestones` says in how many runs each
-    event occurred that the system lists in its `milestones` or `progress`. So
-    `assert result.milestones["elected"]` makes sure that some run had an election. `extent` says how much the
-    search covered, as in `explore --json`. Print the result to get all this in words.
+    `outcomes` says how many operations ended as ok, fail and info. A `System` can list important events, such
+    as an election, in its attributes `milestones` and `progress`. Here `milestones` says in how many runs
+    each of those events occurred. So `assert result.milestones["elected"]` makes sure that some run had an
+    election. `extent` says how much the search covered, as in `explore --json`. Print the result to get all
+    this in words.
     """
 
     runs: int = 0

@@ -15,9 +15,9 @@ The run limits the time and the rate, so the generator should never end. Take al
 `random`, so that a seed repeats them. Write each value only once: a stale read then shows which write it saw,
 and the check is much faster.
 
-A built-in workload now and then sends an unusual operation, such as a transfer to the same account. Your
-subclass of it sends only the usual ones, since your code may rely on their shape. To get the unusual ones
-too, pass `--workload-option mix=2`.
+A built-in workload now and then sends an unusual operation, such as a transfer to the same account. If you
+subclass a built-in workload, it sends only the usual operations, since your code may not expect others. To
+get the unusual ones too, pass `--workload-option mix=2`.
 """
 
 from .base import Workload

@@ -34,9 +34,9 @@ FIRST_PID = 5_000_000
 class Library(Node, External):
     """A `Node` whose handlers may call a library that reads clocks, draws random numbers and writes files.
 
-    While the node handles an event, the modules `time` and `random` and the function `os.urandom` give it the
-    node's own time and randomness. That is not yet so in `setup`, so create the library's objects in
-    `started`.
+    While the node handles an event, `time`, `random` and `os.urandom` give the library the node's own clock
+    and seeded random numbers, so that a simulated run repeats. They are not yet replaced when the method
+    `setup` runs, so create the library's objects in the method `started`.
     """
 
     packages: ClassVar[tuple[str, ...]] = ()

@@ -4,14 +4,15 @@ It has lock servers on Raft, workers that change files under a lock, and a resou
 
     splitbrain run lock-service --bug lease-not-rechecked
 
-1. A lock belongs to a session with a lease, and comes with an increasing fencing token. A new leader restarts
-   all leases.
+1. A worker holds a lock only until its *lease* runs out. With the lock it gets a *fencing token*, a number
+   that is higher for each new holder. When the lock servers elect a new leader, all leases begin anew.
 2. A worker checks its lease before it touches a file, with a margin for 20 % clock drift.
 3. A worker may pause just after that check, so the resource refuses any token below the highest it has seen.
 
 `--setting 'access={"k0": ["worker2"]}'` restricts a lock to some workers.
 
-Runs are checked for mutual exclusion, fencing, linearizability of the files, and Raft's invariants.
+A lock must have one holder at a time, and a former holder must not be able to write. Runs are also checked
+for linearizability of the files, and for Raft's invariants.
 """
 
 from .system import LockService

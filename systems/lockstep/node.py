@@ -36,9 +36,10 @@ _IDLE: dict[tuple[Path, tuple[str, ...]], list[Process]] = {}
 class Lockstep(External):
     """A node in any language: a program that reads an event a line and answers each with its effects.
 
-    `build` runs once in each worker process, so use a tool that skips what is up to date. `bisect` needs it
-    to build other revisions. The program is not copied to SSH hosts, so it has to exist there under the same
-    path.
+    Set `command` to the program, and `build` to a command that compiles it. A search runs `build` once in
+    each of its parallel processes, so use a tool such as `make` that skips what is up to date.
+    `splitbrain bisect` also uses `build`, to compile older commits. The program is not copied to SSH hosts,
+    so it has to exist there under the same path.
     """
 
     splitbrain_capabilities = (OWN_PROCESS,)

@@ -3,7 +3,8 @@
     splitbrain run map-reduce --bug lost-map-output
 
 1. The coordinator hands out map tasks, then reduce tasks, for at most sixteen jobs at a time.
-2. A silent worker's tasks are reassigned, including its completed map tasks, whose output was on its disk.
+2. If a worker stops answering, others get its tasks. They also redo its completed map tasks, whose output was
+   on its disk.
 3. A slow task is also given to a second worker. Both store their output under the same name, so it counts
    only once.
 

@@ -4,13 +4,16 @@ To replicate another state machine, set `machine` in a subclass of `Server`.
 
     splitbrain run multipaxos --bug blank-slate
 
-1. A server that hears no leader runs phase 1 once, for all open slots.
-2. It proposes again whatever was accepted, and fills gaps with no-ops.
-3. Each new command, reads included, gets the next slot and one round of phase 2.
+1. A server that hears from no leader tries to become the leader. It runs phase 1 of Paxos once for all
+   undecided slots, and so learns what the servers of a majority have accepted there.
+2. It proposes the newest accepted command of each slot again, and fills empty slots with commands that do
+   nothing.
+3. Each new command, reads included, gets the next slot. It needs only phase 2, in which a majority accepts
+   it.
 4. Commands are applied in slot order, each request once. The log is never compacted.
 
-Runs are checked for linearizability, and that all servers apply the same command in each slot. The system has
-to answer within 3 s while a majority is connected.
+Runs are checked for linearizability. All servers must also apply the same command in each slot. The system
+has to answer within 3 s while a majority is connected.
 """
 
 from .server import Server

@@ -2,11 +2,12 @@
 
     splitbrain run paxos --bug own-value
 
-1. A proposer asks the acceptors to promise to accept nothing below its ballot. Each reports the newest
-   proposal that it has accepted.
-2. With promises from a majority, it proposes the newest reported value, or its client's if there is none.
-3. A value is chosen when a majority accepts it under one ballot. A proposer that is outbid retries after a
-   random backoff.
+1. A proposer picks a new number, its *ballot*, and asks the acceptors to promise to accept nothing with a
+   lower one. Each acceptor reports the newest proposal that it has accepted.
+2. With promises from a majority, the proposer proposes the newest reported value. If none was reported, it
+   proposes its client's value.
+3. A value is chosen when a majority accepts it under one ballot. A proposer that is refused because of a
+   higher ballot retries after a random delay.
 
 Promises, accepted proposals and used ballots are durable before they are sent.
 

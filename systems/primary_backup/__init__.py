@@ -5,11 +5,11 @@ A separate node, the *view service*, decides which two servers have these roles.
 
     splitbrain run primary-backup --bug ignore-successor
 
-1. The primary answers once its backup has the operation on disk. Reads take the same path, so a deposed
-   primary can't serve them.
+1. The primary answers once its backup has the operation on disk. Reads take the same path, so a primary that
+   has been replaced can't serve them.
 2. When a pair stops working, the view service names a new one.
-3. The new primary copies its state to its backup, and serves once the view service has recorded that the view
-   is active.
+3. The new primary copies its data to its backup. When the view service has recorded that the copy is
+   complete, the view is called *active*, and the primary begins to serve.
 
 Only the two servers of the newest active view may become primary, since only they have every acknowledged
 write.

@@ -1,17 +1,21 @@
 """Raft (Ongaro & Ousterhout 2014; Ongaro's thesis of the same year), replicating any state machine.
 
-`raft` has pre-vote, index or lease reads, client sessions, snapshots and membership changes. Each rule is a
-method that cites its section of the paper.
+Besides elections and the replicated log, `raft` has snapshots and changes of membership, and it recognises a
+client's retries. Each rule is a method that cites its section of the paper.
 
     splitbrain run raft --workload list-append --setting reads=lease
     splitbrain replay tests/replays/raft-figure-8.json --story
 
-1. A server that hears no leader asks for pre-votes, then for votes. Each server votes once a term, durably,
-   and only for a log at least as new as its own.
-2. An entry of the leader's own term that a majority has on disk is committed, with all entries before it.
-3. A follower whose log differs is rolled back to the last common entry, and sent entries or a snapshot.
-4. A read waits until a majority confirms the leader, or relies on the leader's lease. Leases need clocks that
-   drift by at most 20 % and do not jump.
+1. A server that hears from no leader first asks whether the others would vote for it (the *pre-vote*), and
+   then starts an election. Each server votes once in a term, and records its vote on disk. It votes only for
+   a server whose log is at least as new as its own.
+2. An entry from the leader's own term is committed when a majority has it on disk. That also commits all
+   entries before it.
+3. If a follower's log differs from the leader's, the follower drops what comes after their last common entry.
+   The leader then sends it the missing entries, or a snapshot.
+4. Before the leader answers a read, a majority must confirm that it still leads. With `reads=lease`, it
+   relies on such a confirmation for a short time afterwards. That needs clocks that drift by at most 20 % and
+   do not jump.
 
 Runs are checked for linearizability, and for the safety properties of the Raft paper, such as that a term has
 only one leader. The system has to answer within 3 s while a majority is connected. The seeded bugs

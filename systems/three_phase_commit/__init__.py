@@ -6,12 +6,13 @@ protocol is INVALID:
     splitbrain run three-phase-commit --bug faithful
 
 When all have voted yes, the coordinator first tells every live participant that it is going to commit, and
-only then commits. If it dies, the first surviving participant takes over. That one commits if it had been
-told so, and aborts otherwise, after it has brought the others to the same point. A node that restarts asks
-for the outcome. Two seconds of silence count as a crash.
+only then commits. If the coordinator dies, the first surviving participant takes over. It decides to commit
+if it had heard that announcement, and otherwise to abort. Before it acts, it brings the other participants
+into its own state. A node that restarts asks for the outcome. Two seconds of silence count as a crash.
 
-Runs are checked for strict serializability, that all participants decide alike, and that none waits for ever.
-The system tolerates only kills and power cuts.
+Transactions must seem to run one at a time, in the order of real time (strict serializability). All
+participants must reach the same decision, and none may wait for ever. The system tolerates only kills and
+power cuts.
 """
 
 from .system import ThreePhaseCommit

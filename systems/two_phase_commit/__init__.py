@@ -9,9 +9,9 @@
 Aborts are not logged. A participant that has voted yes keeps asking for the outcome. If the coordinator has
 no commit record for that transaction, it answers "aborted".
 
-Runs are checked for strict serializability, and that all participants decide alike. A participant may wait
-for an outcome only while it can't reach the coordinator. If it waits longer, a simulated run is INVALID, and
-a real one is UNKNOWN.
+Transactions must seem to run one at a time, in the order of real time (strict serializability). All
+participants must reach the same decision. A participant may wait for an outcome only while it can't reach the
+coordinator. If it waits longer, a simulated run is INVALID, and a real one is UNKNOWN.
 """
 
 from .system import TwoPhaseCommit

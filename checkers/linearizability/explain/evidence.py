@@ -221,9 +221,9 @@ def witness_graph(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
     """Return the graph of a violation of linearizability or isolation, from its evidence.
 
     Each node of the graph is an operation, named by its position in the history, and has that operation's
-    fields. An edge says that one operation must come before another. Its `why` gives the reason in a word,
-    such as "real-time" or "rw", or in several that are joined by "+". Its `text` gives it as a sentence. The
-    edges that contradict each other have `on_cycle`.
+    fields. An edge says that one operation must come before another. The edge's `why` gives the reason in a
+    word, such as "real-time", and joins several reasons with "+". Its `text` gives the reason as a sentence.
+    Edges with `on_cycle` form a cycle, which proves that no order is possible.
     """
     import networkx as nx  # noqa: PLC0415 - 0.1 s that only pictures need
 

@@ -58,15 +58,16 @@ Sink: TypeAlias = "Callable[[bytes], None]"
 
 @dataclass(frozen=True)
 class LinkPolicy:
-    """What happens to whole protocol lines on a directed link, in this order.
+    """Says what happens to the messages that one node sends to another.
 
     `cut` drops every message, and `hold` keeps them all back until the fault ends. Each message is delayed by
     `delay` seconds, and by a random time of up to `jitter` seconds more. `rate` limits the link to that many
     bytes a second.
 
     `loss`, `duplicate` and `reorder` are the probabilities that a message is lost, sent twice, or overtaken
-    by later ones. A copy or an overtaken message comes up to `lateness` seconds late. With `strikes`, single
-    messages are lost and their connections are broken.
+    by later ones. A copy or an overtaken message comes up to `lateness` seconds late. `strikes` makes the
+    link lose a single message now and then, and break that message's connection, as the fault `lost-reply`
+    does.
     """
 
     cut: bool = False

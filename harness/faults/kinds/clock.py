@@ -90,8 +90,9 @@ class _ClockFault(Fault):
 class ClockSkew(_ClockFault):
     """Clocks run too fast or too slowly by the share `drift`, and wall clocks are wrong by `offset` seconds.
 
-    A `drift` of 0.01 is one per cent. If several nodes are hit, every second one goes the other way. The
-    system has to go on serving if the drift is within its `clock_bound`.
+    A `drift` of 0.01 is one per cent. If several nodes are hit, half of their clocks are wrong in the
+    opposite direction. The system has to go on serving if the drift is no larger than its attribute
+    `clock_bound`.
     """
 
     name = "clock-skew"
@@ -135,7 +136,7 @@ class ClockSkew(_ClockFault):
 class ClockJump(_ClockFault):
     """Wall clocks jump by `by` seconds, or backwards if that is negative. They jump back when the fault ends.
 
-    A generated plan draws jumps of 1 ms to 5.5 hours.
+    When splitbrain plans the faults itself, it chooses jumps of 1 ms to 5.5 hours.
     """
 
     name = "clock-jump"

@@ -17,9 +17,10 @@ The usual verdicts of `splitbrain run` with etcd 3.4.23:
     run etcd --workload lease --faults partition,kill --time-limit 12
         valid
 
-The lock is a key with a lease of 2 s. If the node of its holder is paused, the lease runs out and another
-client gets the lock. The first holder doesn't know that, and still writes. This can happen with any lock that
-has a lease. With `fencing=true`, each write checks that its client still holds the lock.
+In the workload `lock`, a client holds the lock through a key whose lease lasts 2 s. If that client's node is
+paused, the lease runs out and another client gets the lock. The first holder doesn't know that, and still
+writes. This can happen with any lock that has a lease. With `fencing=true`, each write checks that its client
+still holds the lock.
 """
 
 import json

@@ -9,7 +9,7 @@ The usual verdicts of `splitbrain run` with MariaDB 10.11.19 and Galera 26.4.23:
     run galera --workload set --faults blackout --rate 50 --time-limit 45
         invalid: `lost-write`
 
-Transactions are checked for snapshot isolation. Writes are lost because the servers run with
+Transactions are checked for snapshot isolation. The last run loses writes because the servers run with
 `innodb_flush_log_at_trx_commit=0`, and so don't sync each commit. Jepsen reports the same stale reads and
 lost writes for MariaDB 12.1.2, in <https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2>.
 

@@ -9,8 +9,9 @@ The usual verdicts of `splitbrain run` with MariaDB 10.11.19:
     run mariadb --workload predicates --faults none --time-limit 5
         invalid: `Write past the snapshot`
 
-Transactions run at repeatable read and are checked for snapshot isolation. With `innodb_snapshot_isolation`
-the second writer gets an error instead of overwriting the first.
+Transactions run at repeatable read and are checked for snapshot isolation. By default, if two transactions
+update the same row, the second can overwrite the first without having seen it. With
+`innodb_snapshot_isolation`, the second gets an error instead.
 """
 
 import json

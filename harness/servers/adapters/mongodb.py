@@ -7,8 +7,9 @@ The usual verdicts of `splitbrain run` with MongoDB 8.3.7:
     run mongodb --time-limit 20
         valid
 
-With `w=1`, the primary acknowledges a write before any replica has it. If it is cut off from the others, it
-goes on doing so until it steps down. When it rejoins them, it rolls those writes back.
+With `w=1`, the primary acknowledges a write before any replica has it. A primary that is cut off from the
+replicas keeps acknowledging writes until it steps down. When it rejoins the replicas, it rolls those writes
+back, so they are lost.
 """
 
 from collections.abc import Sequence

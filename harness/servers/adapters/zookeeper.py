@@ -7,9 +7,9 @@ The usual verdicts of `splitbrain run` with ZooKeeper 3.8.0:
     run zookeeper --setting sync=true --time-limit 10
         valid
 
-A ZooKeeper server answers reads from its own copy, which may be behind. Slow links show this far more
-reliably than partitions, because a server that is cut off stops answering within a second. ZooKeeper does not
-guarantee that `sync` makes reads linearizable.
+A ZooKeeper server answers reads from its own copy, which may be behind. Slow links expose these stale reads
+far more reliably than partitions, because a server that is cut off stops answering within a second. ZooKeeper
+does not guarantee that `sync` makes reads linearizable, although the second run usually passes.
 """
 
 import re
