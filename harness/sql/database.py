@@ -155,15 +155,18 @@ class Database:
 
     def _create_table(self, table: str) -> None:
         run, statements = self.primary.admin.run, [each.format(table=table) for each in self._create]
-        if self.engine.grant:
+        optional = [
+            each.format(table=table) for each in (self.engine.keep_unanalyzed, self.engine.grant) if each
+        ]
+        if optional:
             with suppress(StatementError):  # another engine with this protocol may not take them at once
-                run("; ".join([*statements, self.engine.grant.format(table=table)]))
+                run("; ".join([*statements, *optional]))
                 return
         for each in statements:
             run(each)
-        if self.engine.grant:
-            with suppress(StatementError):  # or may lack such a grant
-                run(self.engine.grant.format(table=table))
+        for each in optional:
+            with suppress(StatementError):  # or may lack such a statement
+                run(each)
 
     def fresh_table(self) -> str:
         """Return a table with the initial rows, which is new unless the engine `reuses_table`.

@@ -65,6 +65,8 @@ class Engine:
     in_a_file: ClassVar[bool] = False
     """Whether the URL's path names a file. One that doesn't exist is made for the test, and then removed."""
 
+    keep_unanalyzed: ClassVar[str] = ""
+    """A statement that keeps the server from analyzing `{table}`. An engine may refuse it."""
     grant: ClassVar[str] = ""
     """A statement that lets the owner's backups read `{table}`. It is sent in one string with `create`."""
     reuses_table: ClassVar[bool] = False
@@ -140,6 +142,9 @@ class PostgreSQL(Engine):
     )
     tables = f"{Engine.tables} WHERE table_schema = current_schema()"
     documented: ClassVar = {"REPEATABLE READ": ("key-reinserted", "key-twice")}
+    # Once a small table is analyzed, each statement scans all of it. Serializable transactions then conflict
+    # on every row, and are aborted before they can show an anomaly.
+    keep_unanalyzed = "ALTER TABLE {table} SET (autovacuum_enabled = false)"
     grant = postgresql_dumps.GRANT
 
     def connect(self, endpoint: Endpoint) -> Any:

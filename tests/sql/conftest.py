@@ -46,8 +46,8 @@ def splitbrain(tmp_path):
 def postgresql(require):
     require("psql")
     with servers("postgres") as own:
-        # Once a small table is analyzed, each statement scans all of it, and more serializable trials abort.
-        yield PostgreSQL(own, "autovacuum=off")
+        # By default a table is analyzed only after a minute, which most tests would never see.
+        yield PostgreSQL(own, "autovacuum_naptime=1")
 
 
 @pytest.fixture(scope="module")
