@@ -89,6 +89,8 @@ class Nemesis:
     value, now)` appends one to the history. `clock_bound` is the drift that the system tolerates, as a
     fraction. `served` counts successful operations, and paces series of strikes. Times are nanoseconds since
     the run began. Without `probes`, a fault of links counts if it was applied and met a message.
+    With `repeats_lost_probes`, a link that lost a probe after its fault is probed again before any other. A
+    simulation does without that, because its probes are part of the trace that stored runs have to repeat.
 
     `status.occurrences` is in the order of the planned times. A node that has stopped at a trigger is
     released as soon as that fault is on, or is given up.
@@ -110,6 +112,7 @@ class Nemesis:
         clock_bound: float = 0.0,
         served: Callable[[], int] = lambda: 0,
         probes: bool = True,
+        repeats_lost_probes: bool = False,
     ) -> None:
         self._plan = plan
         self._cluster = cluster
@@ -121,6 +124,7 @@ class Nemesis:
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
         self._faults, self._served, self._probes = faults, served, probes
+        self._repeats_lost_probes = repeats_lost_probes
         self.status = PlanStatus()
         self._chases: list[Chase] = []
         self._companions: list[PlannedFault] = []
@@ -408,7 +412,13 @@ class Nemesis:
         self._say(each, "off", now)
         evidence, sight = each.injection.has_ended, self._sight(each, ended=True)
         each.watch = Watch(
-            "off", evidence, each.observations, sight, self._performer, patience=END_EVIDENCE_TIMEOUT_NS
+            "off",
+            evidence,
+            each.observations,
+            sight,
+            self._performer,
+            patience=END_EVIDENCE_TIMEOUT_NS,
+            insists=self._repeats_lost_probes,
         )
         each.watch.advance(now)
 

@@ -74,6 +74,7 @@ class Watch:
     performer: Performer
     _: KW_ONLY
     patience: int | None
+    insists: bool = False
     decided: bool = False
     verdict: bool | None = None
     _until: int | None = None
@@ -99,7 +100,7 @@ class Watch:
             self.verdict, self.decided = verdict, True
             return
         self._next = now + INTERVAL
-        links = self.sight.links(self.evidence.links)[:PROBES_PER_ROUND]
+        links = self._links_to_probe()
         if self._until is None and self.patience is not None and (links or not self.sight.others()):
             self._until = now + self.patience
         actions: list[Action] = [Probe(*link, within=self.evidence.within) for link in links]
@@ -108,6 +109,23 @@ class Watch:
         self._outstanding = len(actions)
         for action in actions:
             self.performer.submit(action, partial(self._seen, action, self._state(action)), now)
+
+    def _links_to_probe(self) -> Sequence[Link]:
+        """Return the links of the next round. If it `insists`, those that have only lost probes come first.
+
+        A probe is lost if its link is just reconnecting, and the fault counts as ended only once each link
+        that was probed has carried one.
+        """
+        links = self.sight.links(self.evidence.links)
+        if self.insists:
+            probes = [
+                ((each.action.source, each.action.destination), each.outcome.get("arrived"))
+                for each in self.observations
+                if each.stage == self.stage and isinstance(each.action, Probe)
+            ]
+            silent = {link for link, _ in probes} - {link for link, arrived in probes if arrived}
+            links = sorted(links, key=lambda link: link not in silent)
+        return links[:PROBES_PER_ROUND]
 
     def _state(self, action: Action) -> object:
         return self.sight.state((action.source, action.destination)) if isinstance(action, Probe) else None

@@ -188,6 +188,7 @@ def _perform(
             faults.append,
             served=lambda: interpreter.ok,
             probes=not spec.plan.safety_only,
+            repeats_lost_probes=True,
         )
         phases = Phases(
             backend,

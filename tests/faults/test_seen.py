@@ -3,7 +3,15 @@
 import pytest
 
 from splitbrain.backends.base import ClearLinks, Probe
-from splitbrain.faults.evidence import Observation, fast_again, links_silent, slower_than
+from splitbrain.faults.evidence import (
+    Evidence,
+    Observation,
+    fast_again,
+    links_alive,
+    links_silent,
+    slower_than,
+)
+from splitbrain.faults.observation import INTERVAL, PROBES_PER_ROUND, Sight, Watch
 
 
 def probe(within, *, arrived):
@@ -51,3 +59,19 @@ def test_a_cut_that_is_too_short_for_a_probe_is_seen_by_the_messages_that_it_met
     lifted = Observation("end", ClearLinks("cut"), counted)
     assert links_silent([probe(0.005, arrived=False), lifted]) is seen
     assert links_silent([probe(0.005, arrived=True), lifted]) is False
+
+
+def test_a_link_that_lost_a_probe_after_its_fault_is_probed_again_before_the_others():
+    links = [("n0", f"n{number}") for number in range(1, 2 * PROBES_PER_ROUND)]
+    lost = Observation("off", Probe(*links[-1], 0.3), {"arrived": False, "seconds": None})
+
+    class HealedLinks:
+        def submit(self, _action, done, now):
+            done({"arrived": True, "seconds": 0.001}, None, now)
+
+    sight = Sight(list, lambda _link: 0, lambda: False)
+    evidence = Evidence(links_alive, tuple(links))
+    watch = Watch("off", evidence, [lost], sight, HealedLinks(), patience=None, insists=True)
+    watch.advance(0)
+    watch.advance(INTERVAL)
+    assert watch.verdict is True
