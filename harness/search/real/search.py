@@ -229,6 +229,14 @@ class RealSearch:
             return guess
         return median(beyond) if self._is_dense else max(guess, median(beyond))
 
+    def _longest_wait(self) -> float:
+        """Return the most seconds beyond its faults that a run has taken which recovered, and passed."""
+        passed = [each for each in self.progress.case_runs if each.result.verdict == "valid"]
+        waits = [
+            each.result.seconds - _fault_seconds(each.case) for each in passed if not each.plan.safety_only
+        ]
+        return max([self._overhead(), *waits])
+
     def warning_about_time(self) -> str:
         """Say that the search may take longer than its time, if one run can. That run is then finished."""
         system, seconds = self._space.system, self._budget.seconds
@@ -248,12 +256,12 @@ class RealSearch:
 
     def _cut_off(self) -> None:
         """End the runs that still go on. One counts if it has a verdict, or seemed to be stuck."""
-        now, usual = self.progress.seconds, self._overhead() + self._space.system.recovery
+        now, usual = self.progress.seconds, self._longest_wait() + self._space.system.recovery
         for process in self._running:
             process.interrupt()
         for process in list(self._running):
             verdict, begun = with_what_was_recorded(process.wait(), process.store), self._running.pop(process)
-            is_late = now - begun.ended > _fault_seconds(begun.case) + usual
+            is_late = now - begun.ended > _faults_due(begun, verdict) + usual
             if verdict["valid"] in (True, False):
                 self._add(begun, verdict, process.store)
             elif verdict.get("run") and is_late and not begun.plan.safety_only:
@@ -405,6 +413,19 @@ def _fault_seconds(case: RealCase) -> float:
     if case.load is not None:
         return case.load.seconds
     return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)
+
+
+def _faults_due(begun: CaseRun, verdict: Mapping[str, Any]) -> float:
+    """Return the seconds into a run at which the faults that it had begun should have ended.
+
+    Each episode waits for the recovery from the one before, so a healthy run may be far behind its plan.
+    """
+    planned = _fault_seconds(begun.case)
+    if any(episode.length == SKIPPED_OUTAGE for episode in begun.case.episodes):
+        return planned  # its own times include those that were skipped
+    lasts = {fault.id: fault.lasts for fault in begun.plan.faults}
+    struck = (verdict.get("context") or {}).get("faults", ())
+    return max([planned, *(each["began"] + lasts.get(each["id"], 0.0) for each in struck)])
 
 
 def _is_torn_down(store: Path) -> bool:
