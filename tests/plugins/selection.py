@@ -7,6 +7,7 @@ slow tests and all loops over new seeds, and one in `NIGHTS` of the other nightl
 from collections import Counter
 from pathlib import Path
 from random import Random
+from textwrap import indent
 from zlib import crc32
 
 import pytest
@@ -19,6 +20,7 @@ def pytest_addoption(parser):
     parser.addoption("--push", metavar="COMMIT", help="of the slow tests, run only this commit's sample")
     parser.addoption("--take-turns", action="store_true", help="of the nightly tests, run only tonight's")
     parser.addoption("--record-passed", type=Path, metavar="FILE", help="add each test that passes to it")
+    parser.addoption("--results", type=Path, metavar="FILE", help="add each test's outcome and time to it")
     parser.addoption("--leave-out", type=Path, metavar="FILE", help="deselect the tests that it lists")
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run files and their tests in random order")
 
@@ -37,9 +39,28 @@ class PassedTests:
                 file.write(f"{report.nodeid}\n")
 
 
+class Results:
+    """Writes down each test's time, and each failure as it happens, so that nobody waits for a night's end."""
+
+    def __init__(self, path):
+        self._path, self._seconds = path, Counter()
+
+    def pytest_runtest_logreport(self, report):
+        self._seconds[report.nodeid] += report.duration
+        with self._path.open("a") as file:
+            if report.failed:
+                file.write(f"FAILED {report.nodeid}\n{indent(report.longreprtext, '    ')}\n")
+            if report.when == "teardown":
+                file.write(f"{self._seconds.pop(report.nodeid):.1f} s {report.nodeid}\n")
+
+
 def pytest_configure(config):
-    if (record := config.getoption("--record-passed")) and not hasattr(config, "workerinput"):
+    if hasattr(config, "workerinput"):
+        return
+    if record := config.getoption("--record-passed"):
         config.pluginmanager.register(PassedTests(record))
+    if results := config.getoption("--results"):
+        config.pluginmanager.register(Results(results))
 
 
 def _out_of_turn(items, mark, turn, turns):
