@@ -40,7 +40,7 @@ class PassedTests:
 
 
 class Results:
-    """Writes down each test's time, and each failure as it happens, so that nobody waits for a night's end."""
+    """Writes down each test's time, and each failure as it happens, so that nobody waits for the end."""
 
     def __init__(self, path):
         self._path, self._seconds = path, Counter()
