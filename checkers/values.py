@@ -72,7 +72,11 @@ def same(left: Any, right: Any) -> bool:
 
 
 def show(value: Any) -> str:
-    """Return a value for a sentence: its JSON, shortened, without terminal control characters."""
+    """Return a value for a sentence: its JSON, shortened, without terminal control characters.
+
+    A long value keeps both of its ends, because padded texts and lists that have grown differ only at the
+    end. A long text also gets its length.
+    """
     if type(value) is int and value.bit_length() < MAX_SHOWN_CHARS:
         return str(value)
     from splitbrain.histories.errors import printable  # noqa: PLC0415  histories import orjson: rendering needn't
@@ -81,7 +85,11 @@ def show(value: Any) -> str:
         text = json.dumps(value, ensure_ascii=False, default=str)
     except ValueError:  # Python writes no integer of thousands of digits
         return "a number too long to show"
-    return printable(text if len(text) <= MAX_SHOWN_CHARS else f"{text[: MAX_SHOWN_CHARS - 3]}...")
+    if len(text) <= MAX_SHOWN_CHARS:
+        return printable(text)
+    length = f" ({len(value):,} characters)" if isinstance(value, str) else ""
+    kept = (MAX_SHOWN_CHARS - len(f"...{length}")) // 2
+    return printable(f"{text[:kept]}...{text[-kept:]}{length}")
 
 
 def show_name(name: str) -> str:

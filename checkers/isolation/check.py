@@ -112,7 +112,8 @@ def check_isolation(
         holds: str | None = ""
         with suppress(BudgetExceeded), checking(watch.look):
             holds = _strongest_holding(inference, consistency, verdict.violations, model.name)
-        weaker = " and all weaker levels" if holds is None else holds and f"; {holds} holds"
+        kept = holds and f"; the history still satisfies the weaker level {holds}"
+        weaker = " and all weaker levels" if holds is None else kept
         ruled_out = f"That rules out {consistency}{weaker}."
         doubt = "" if is_real is True else f" {UNCONFIRMED}"
         verdict = replace(verdict, reason=f"{verdict.reason} {ruled_out}{doubt}")

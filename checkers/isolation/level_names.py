@@ -120,7 +120,8 @@ def decide_between(level: str, decide: Callable[[str], CheckResult]) -> CheckRes
     found = [each for each in above.violations if each.evidence.get("anomaly") == anomaly]
     if found:
         proof = above.certificate if found[0] is above.violations[0] else None
-        reason = f"{found[0].summary} That rules out {level}; {weaker} holds."
+        kept = f"the history still satisfies the weaker level {weaker}"
+        reason = f"{found[0].summary} That rules out {level}; {kept}."
         return replace(above, checker=level, reason=reason, violations=found, certificate=proof)
     if anomaly and decide(level).valid is True:
         reason = f"The history satisfies {level}: {weaker} holds, and there is no {ANOMALIES[anomaly]}."

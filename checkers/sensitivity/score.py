@@ -348,4 +348,6 @@ class _MutationChecker:
         shown = operation.result if operation.value is None else operation.value
         on = f" on key {show(replay.calls.key)}" if self.key_named else ""
         where = f"(process {operation.process}, position {operation.invoke})"
-        return f"A bug would be missed if {operation.f} {show(shown)}{on} {where} {mutation.effect}."
+        return (
+            f"This test would not have noticed if {operation.f} {show(shown)}{on} {where} {mutation.effect}."
+        )

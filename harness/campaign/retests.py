@@ -241,4 +241,8 @@ def _failed(
         return replace(
             night, change="not replayed", reason=f"Its replay now fails in another way: {showed[0]}."
         )
-    return replace(night, change=failing_change(finding), reason="Its replay fails.")
+    return replace(
+        night,
+        change=failing_change(finding),
+        reason="The test that found it was run again, and the bug recurred.",
+    )

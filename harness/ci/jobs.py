@@ -209,7 +209,10 @@ class Job:
             yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
         if not self.setup:
             for each in self.needs.others:
-                yield f"The job needs {each}; install or build it with --setup COMMAND."
+                yield (
+                    f"The job needs {each}. If the CI machine lacks that, repeat this command with "
+                    "--setup 'COMMAND', where COMMAND installs it."
+                )
         for path in (*(each.system for each in self.systems), self.install):
             if path.startswith(("/", "~", "../", "file:")):
                 yield f"{path} is outside this folder, so a job may not have it."

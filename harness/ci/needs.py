@@ -101,7 +101,7 @@ def needs_of(
     if is_server and not wanted:
         built = build_command_of(system)
         wanted.append(
-            f"the tools that `{built[0]}` runs"
+            f"the compiler and any other tools for your build command, `{built[0]}`"
             if built
             else f"the programs of {system.name}, whose adapter lists no Debian `packages`"
         )

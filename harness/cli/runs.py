@@ -199,7 +199,8 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
             freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
         index.refresh(time.time_ns())
     done = "would be removed" if dry_run else "were removed"
-    emit(f"{len(chosen):,} of {len(every):,} runs {done}, {freed / 10**6:,.0f} MB.")
+    told = f"{len(chosen):,} of {len(every):,} stored runs {done}, to free {freed / 10**6:,.0f} MB."
+    emit(f"Cleaning up {store}: {told if chosen or freed else 'there is no old run to remove.'}")
 
 
 def _prunable(

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN
-from ..report.real_search import render_shrink_step, render_shrunk
+from ..report.real_search import SHRINKING, render_shrink_step, render_shrunk
 from ..search.real.shrink_run import ShrinkStep, shrink_run
 from ..search.reproduce_run import violated
 from ..shrink.real import DEFAULT_TIME
@@ -34,4 +34,6 @@ def shrink_real(directory: RunDirectory, options: Mapping[str, Any], *, json_out
 
 def show_step(step: ShrinkStep) -> None:
     """Tell the user how one run of a shrink went."""
+    if step.number == 1:
+        click.echo(SHRINKING, err=True)
     click.echo(render_shrink_step(step), err=True)

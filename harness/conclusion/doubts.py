@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from .tally import Tally
 
 SEEDS_NAMED = 5
+FEW_RUNS = 100
+"""With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
 
 
 class Doubt(NamedTuple):
@@ -82,9 +84,14 @@ def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
             Cause.DID_NOT_SERVE,
         )
     elif never := sorted(missing_beyond_chance(tally.tried, tally.succeeded)):
+        advice = "Check that the system supports that operation, or choose a workload without it."
+        if tally.runs < FEW_RUNS:
+            advice = (
+                f"With only {counted}, that may be bad luck, so search for longer. If it stays so, check "
+                "that the system supports that operation."
+            )
         yield Doubt(
             f"No {' or '.join(never)} succeeded in {sum(tally.tried[f] for f in never):,} tries, so a bug "
-            "could have gone unseen. Make the system support that operation, or choose a workload without "
-            "it.",
+            f"could have gone unseen. {advice}",
             Cause.DID_NOT_SERVE,
         )

@@ -151,7 +151,10 @@ class Fault(ABC):
 def check_size(name: str, fault: Fault, nodes: int) -> None:
     """Raise `UsageError` if a cluster of so many nodes is too small for a fault."""
     if nodes < (least := fault.minimum_nodes):
-        raise UsageError(f"The fault {name} needs at least {least} nodes, and there are {nodes}.")
+        raise UsageError(
+            f"The fault {name} needs at least {least} nodes, and this test has {nodes}. Choose another "
+            "fault, or raise --nodes if the system can have more."
+        )
 
 
 def check_usable(name: str, fault: Fault, backend: str, system: type[System]) -> None:

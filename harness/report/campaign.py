@@ -225,7 +225,10 @@ def render_dry_run(dry_run: Mapping[str, Any]) -> str:
         for each in dry_run["tests"]
     ]
     head = f"{dry_run['plan']} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
-    told = [f"Canary: {what(each)}." for each in dry_run["canaries"]]
+    told = [
+        f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(each)}."
+        for each in dry_run["canaries"]
+    ]
     told += [f"It would first replay {', '.join(dry_run['replays'])}."] if dry_run["replays"] else []
     told += [f"It would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
     lines = [line for each in (*told, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]

@@ -104,7 +104,7 @@ def where_the_proof_is(verdict: Mapping[str, Any]) -> str:
     if certificates:
         command = shlex.join(["splitbrain", "verify", certificates[0], str(file)])
         return f"The certificate is in {certificates[0]}: {command}"
-    return "--certificate PROOF writes the certificate, which `splitbrain verify PROOF FILE` re-checks."
+    return "--certificate PROOF saves the proof, and `splitbrain verify PROOF FILE` checks it independently."
 
 
 def _orders(history: History, proof: Mapping[str, Any], width: int) -> Iterator[str]:

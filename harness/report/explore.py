@@ -22,16 +22,19 @@ MAX_POINTS_NAMED = 5
 class ExplorationLine(LiveLine):
     """The line on standard error while an exploration runs."""
 
+    _has_told_of_pilots = False
+
     def campaign(self, *, runs: int, virtual: float, violations: int, seconds: float) -> None:
         """Show runs, virtual hours and violations after `seconds` of real time."""
         rate = runs / seconds if seconds > 0 else 0.0
-        done = f"{plural(runs, 'run')}  {rate:,.1f} runs/s  {virtual:.2f} virtual hours"
+        done = f"{plural(runs, 'run')}  {rate:,.1f} runs/s  {virtual:.2f} hours simulated"
         self.say(f"{seconds:6.1f} s  {done}  {plural(violations, 'violation')}", seconds)
 
     def pilots(self, seconds: float) -> None:
-        """Show that the pilot runs go on, if they are slow enough to notice."""
-        if seconds >= LOG_LINE_SECONDS:
-            self.say(f"{seconds:6.1f} s  first runs, to find the steps at which a node can crash", seconds)
+        """Say once that the pilot runs go on, if they are slow enough to notice."""
+        if seconds >= LOG_LINE_SECONDS and not self._has_told_of_pilots:
+            self._has_told_of_pilots = True
+            self.tell("Preparing the search: a few trial runs show where it can crash the nodes.")
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""
@@ -127,7 +130,10 @@ def _commands(file: str | None) -> list[str]:
 def _searched(verdict: Mapping[str, Any], width: int) -> list[str]:
     seconds = verdict["virtual_hours"] * 3600
     simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
-    told = f"Searched {plural(verdict['runs'], 'seed')} from {verdict['first_seed']}"
+    runs, first = verdict["runs"], verdict["first_seed"]
+    told = f"The search made {plural(runs, 'run')}"
+    if runs:
+        told += f" (seed {first})" if runs == 1 else f" (seeds {first} to {first + runs - 1})"
     told += f" in {verdict['seconds']:.1f} s"
     told += f" ({simulated} of simulated time)" if seconds >= 1 else ""
     looked = not verdict["violations"] and verdict["runs"] and "extent" in verdict

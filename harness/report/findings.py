@@ -57,6 +57,13 @@ def state_of(finding: Finding) -> str:
     return night.words if finding.state == "new" else f"{night.words}, {state}"
 
 
+def _counted_as(finding: Finding) -> str:
+    """Return the state under which a finding is summed up. As in `state_of`, a later night replaces "new"."""
+    if finding.state == "new" and finding.nights and finding.nights[-1].change != "gone":
+        return finding.nights[-1].change
+    return "caused by a seeded bug" if finding.state == "seeded" else finding.state
+
+
 def night_in_words(night: Night) -> str:
     """Say what one night saw of a finding."""
     counted = f"{night.runs:,} of {plural(night.of, 'run')} showed it." if night.of else ""
@@ -118,8 +125,8 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
         lines += [f"{each.id}  {printable(state_of(each))}", *wrap(each.sentence, width, "    ")]
         lines += wrap(f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}.", width, "    ")
         lines += [f"    {printable(each.command)}", ""]
-    states = Counter(each.state for each in found)
-    told = ", ".join(f"{states[state]:,} {state}" for state in STATES if states[state])
+    states = Counter(map(_counted_as, sorted(found, key=lambda each: STATES.index(each.state))))
+    told = ", ".join(f"{count:,} {state}" for state, count in states.items())
     lines.append(f"{plural(len(found), 'finding')}{told and f': {told}'}.")
     if found and found[0].state in OPEN_STATES:
         lines.append(command_line("next", "findings", "show", found[0].id, "--store", store))

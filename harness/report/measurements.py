@@ -36,6 +36,8 @@ SIMULATED_BUGS = {
     "swapped": "two answers in the wrong order",
 }
 MAX_EXAMPLES = 3
+BLIND_SPOTS = "Examples of the test's blind spots (these are not bugs in your system):"
+OUTCOMES = {"fail": "failed", "info": "outcome unknown"}
 
 
 def sensitivity_lines(score: Mapping[str, Any] | None, width: int, *, details: bool = True) -> Iterator[str]:
@@ -60,6 +62,8 @@ def sensitivity_lines(score: Mapping[str, Any] | None, width: int, *, details: b
             if tally["tried"]:
                 told = f"{SIMULATED_BUGS.get(kind, kind)}: {tally['caught']} of {tally['tried']} caught"
                 yield from wrap(told, width, GAP)
+        if score["missed"]:
+            yield from wrap(BLIND_SPOTS, width, GAP)
         for sentence in score["missed"][:MAX_EXAMPLES]:
             yield from wrap(sentence, width, f"{GAP}- ")
 
@@ -83,7 +87,7 @@ def measured_rows(measurements: Mapping[str, Any]) -> list[tuple[str, str]]:
         if not isinstance(value, (dict, list)) and value is not None
     ]
     rows += [
-        (str(f), ", ".join(f"{plain} {count:,}" for plain, count in outcomes.items()))
+        (str(f), ", ".join(f"{OUTCOMES.get(kind, kind)} {count:,}" for kind, count in outcomes.items()))
         for f, outcomes in (measurements.get("functions") or {}).items()
     ]
     return rows

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 REDRAW_SECONDS = 0.2
 LOG_LINE_SECONDS = 5.0
 RATE_WINDOW_SECONDS = 1.0
+PHASES = {"heal": "ending the faults", "recovery": "recovering", "final": "last operations"}
 
 
 class Sample(NamedTuple):
@@ -78,8 +79,8 @@ class LiveLine:
             self._rate = (completed - self._since.completed) / passed
             self._since = Sample(elapsed, completed)
         speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
-        counts = f"ok {ok:,}  fail {fail:,}  info {info:,}"
-        on = f"on: {', '.join(faults)}" if faults else phase or "no faults"
+        counts = f"ok {ok:,}  failed {fail:,}  unknown {info:,}"
+        on = f"faults: {', '.join(faults)}" if faults else PHASES.get(phase, phase) or "no faults"
         times = f"{elapsed:5.1f}/{duration:.1f} s"
         if not duration or elapsed > duration:  # a run waits for its system as long as that takes
             times = f"{elapsed:5.1f} s".ljust(len(times) if duration else 0)

@@ -27,13 +27,16 @@ if TYPE_CHECKING:
 
 MAX_FAULTS_LISTED = MAX_SEEDS_LISTED = MAX_PAIRS_LISTED = 5
 MAX_SUMMARY_CHARS = 300
+SHRINKING = (
+    "Shrinking the failure: the test is repeated with fewer and shorter faults, to see which it needs."
+)
 
 
 def progress_line(*, seconds: float, runs: int, running: int, findings: int, seen: int) -> str:
     """Return the state of a search as one line."""
     return (
-        f"{seconds:5.0f} s  {plural(runs, 'run')}, {running} in progress  "
-        f"{plural(seen, 'kind')} of event seen  {plural(findings, 'finding')}"
+        f"{seconds:5.0f} s  {plural(runs, 'run')} done, {running} in progress  "
+        f"{plural(seen, 'distinct behaviour')} seen  {plural(findings, 'finding')}"
     )
 
 
@@ -50,7 +53,9 @@ def render_search(
     if not verdict["violations"]:
         sentences = _covered(verdict)
         if cut_off := verdict.get("cut_off"):
-            sentences.append(f"Not counted: {plural(cut_off, 'run')} that the end of --time-limit cut off.")
+            sentences.append(
+                f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up."
+            )
         if verdict.get("valid_run"):
             reports = [*reports, command_line("valid", "report", verdict["valid_run"])]
         limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
@@ -112,12 +117,19 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     varied += [f"{coverage['heavy_load']} under heavy load"] if coverage["heavy_load"] else []
     *smaller, largest = sorted(coverage["nodes"], key=int)
     sizes = " or ".join([*smaller, plural(int(largest), "node")])
-    sentences = [f"Valid runs, on {sizes}: {'; '.join([_counts(coverage['workloads']), *varied])}."]
+    workloads = [
+        f"{plural(count, 'run')} of the workload {name}" for name, count in coverage["workloads"].items()
+    ]
+    sentences = [f"What passed, on {sizes}: {listed(workloads)}."]
+    if varied:
+        sentences.append(f"Of these runs, the search made {listed(varied)}.")
     if coverage["fault_seconds"]:
         shortest, longest = coverage["fault_seconds"]
-        sentences.append(f"Faults lasting {shortest:.1f} to {longest:.1f} s: {_counts(coverage['faults'])}.")
+        sentences.append(
+            f"Faults injected: {_counts(coverage['faults'])}. Each lasted {shortest:.1f} to {longest:.1f} s."
+        )
     if share := coverage.get("under_faults"):
-        sentences.append(f"Runs spent {100 * share:.0f} % of their time under faults.")
+        sentences.append(f"A fault was active for {100 * share:.0f} % of the time.")
     seen = [
         f"{plural(coverage['log_line_kinds'], 'kind')} of log line",
         f"{plural(coverage['error_kinds'], 'kind')} of error",
@@ -125,17 +137,21 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     ]
     if coverage["crash_points"]:
         sentences.append(
-            f"Hit {coverage['crash_points_hit']} of {plural(coverage['crash_points'], 'crash point')} seen."
+            f"The search found {plural(coverage['crash_points'], 'kind')} of disk operation at which a "
+            f"crash might lose data, and crashed a node at {coverage['crash_points_hit']} of them."
         )
     sentences += _not_reached(coverage)
     sentences += filter(None, [not_covered(coverage.get("assertions", {}))])
     last = coverage["last_new_run"]
     more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
-    return [*sentences, f"Seen: {', '.join(seen)}. Run {last} was the last to show something new{more}."]
+    return [
+        *sentences,
+        f"The nodes showed {listed(seen)}. Run {last} was the last to show something new{more}.",
+    ]
 
 
 def _not_reached(coverage: Mapping[str, Any]) -> list[str]:
-    missed = [f"the workload {name}" for name in coverage["workloads_not_reached"]]
+    missed = [f"No run that passed used the workload {name}." for name in coverage["workloads_not_reached"]]
     not_tested = coverage.get("not_tested", {})
     unused = [
         *not_tested.get("faults", ()),
@@ -144,21 +160,23 @@ def _not_reached(coverage: Mapping[str, Any]) -> list[str]:
     others = not_tested_in_words({**not_tested, "faults": dict.fromkeys(unused)})
     if pairs := [" with ".join(pair) for pair in coverage["pairs_not_reached"]]:
         examples = ", ".join(pairs[:MAX_PAIRS_LISTED]) + (", ..." if len(pairs) > MAX_PAIRS_LISTED else "")
-        missed.append(f"{len(pairs)} of {plural(coverage['pairs'], 'pair')} of faults ({examples})")
-    return [*filter(None, [others, f"Not reached: {'; '.join(missed)}." if missed else ""])]
+        missed.append(
+            f"Some bugs need two faults together. Of {plural(coverage['pairs'], 'such pair')}, the "
+            f"search did not get to {len(pairs)} ({examples})."
+        )
+    return [others, *missed] if others else missed
 
 
 def _counts(counts: Mapping[str, int]) -> str:
-    return ", ".join(f"{count} {name}" for name, count in counts.items())
+    return ", ".join(f"{count} {name}" for name, count in counts.items() if count)
 
 
 def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]] = ()) -> str:
     """Say how large a plan is. A single fault is named, if `faults` has it."""
     if len(faults) == 1:
-        return f"{faults[0]['fault']} for {faults[0]['for']:g} s in {size['seconds']:g} s"
-    return (
-        f"{plural(int(size['faults']), 'fault') if size['faults'] else 'no faults'} in {size['seconds']:g} s"
-    )
+        return f"{faults[0]['fault']} for {faults[0]['for']:g} s in a test of {size['seconds']:g} s"
+    count = plural(int(size["faults"]), "fault") if size["faults"] else "no faults"
+    return f"{count} in a test of {size['seconds']:g} s"
 
 
 def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> str:
@@ -170,13 +188,17 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> st
     effort = f"({runs}; {'no smaller plan failed reliably' if shrunk['complete'] else further})"
     before, after = size_in_words(shrunk["before"]), size_in_words(shrunk["after"], faults)
     failed, of = shrunk["original"]
-    lines = [f"{before} -> {after} {effort}" if shrunk["reduced"] else f"Not reduced: {before} {effort}"]
+    lines = [
+        f"Shrunk from {before} to {after} {effort}."
+        if shrunk["reduced"]
+        else f"Not reduced: {before} {effort}."
+    ]
     if of and shrunk["reduced"]:
-        lines.append(f"The original plan reproduced {kind} in {failed} of {plural(of, 'run')}.")
+        lines.append(f"The original plan of faults caused the violation in {failed} of {plural(of, 'run')}.")
     lines.append(
-        f"This plan reproduces {kind} in {shrunk['failed']} of {shrunk['of']} runs."
+        f"This plan causes the violation ({kind}) in {shrunk['failed']} of {shrunk['of']} runs."
         if shrunk["of"]
-        else f"This plan reproduced {kind} during the search; there was no time left to measure how often."
+        else f"This plan caused the violation ({kind}), but there was no time left to measure how often."
     )
     lines += filter(
         None,
@@ -246,4 +268,5 @@ def render_shrink_step(step: ShrinkStep) -> str:
     disk = f" on {step.settings[DISK]}" if DISK in step.settings else ""
     if SPARE in step.settings:
         disk += f" with --spare {shlex.quote(step.settings[SPARE])}"
-    return f"run {step.number}: {size}{disk}: {'' if step.failed else 'no '}{step.kind}"
+    outcome = "recurred" if step.failed else "did not recur"
+    return f"run {step.number}: {size}{disk}: the violation {outcome}"

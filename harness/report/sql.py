@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
 UNTRIED = "not every anomaly was tried"
 MARKS = {
-    "!": "seen, although the level's definition forbids it",
+    "!": "seen, although this isolation level must prevent it",
     "d": "seen, and forbidden, but documented by the database's makers",
-    "*": "forbidden by the definition, and not seen",
+    "*": "this isolation level must prevent the anomaly, and no trial showed it",
     "?": "seen, but not again on a fresh table, so there is no script that shows it",
 }
 
@@ -50,7 +50,7 @@ def _cell(column: Column, anomaly: str) -> Cell:
         mark = "?"
     else:
         mark = ("d" if anomaly in column.documented else "!") * (anomaly in column.forbidden)
-    text = f"{seen:,} of {column.trials:,}" if seen else f"not in {column.trials:,}"
+    text = f"{seen:,} of {column.trials:,}"
     return Cell(text, mark, bool(seen), _anchor(column, anomaly) if anomaly in column.witnesses else "")
 
 
@@ -81,7 +81,7 @@ def _kept(column: Column) -> str:
 def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     """Return the table, the witnesses that decide the verdict or else all, and the verdict."""
     width, columns = terminal_width(), survey.columns
-    rows = [["trials that showed", *(f"{each.level}  " for each in columns)]]
+    rows = [["trials that showed this anomaly", *(f"{each.level}  " for each in columns)]]
     for name in POSSIBLE:
         cells = (_cell(each, name) for each in columns)
         rows.append([_title(name), *(f"{each.text} {each.mark or ' '}" for each in cells)])
@@ -91,8 +91,9 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     ]
     notes = [f"{mark}{GAP}{meaning}" for mark, meaning in _marks(survey).items()]
     kept = [
-        f"{each.level}: compared with {each.definition}; "
+        f"The database's {each.level} was tested against the textbook level {each.definition}; "
         + (UNTRIED if each.untried else f"{_kept(each)} held in all trials")
+        + "."
         for each in columns
     ]
     every = list(_witnesses(survey))
@@ -107,7 +108,9 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
         *(line for each in survey.remarks for line in wrap(each, width, f"{GAP}remark: ", 2 * GAP)),
         f"page:   {page}{rest}",
     ]
-    return joined([*shown, table, notes, kept, ending])
+    return joined(
+        [*shown, table, notes, [line for each in kept for line in wrap(each, width, rest=GAP)], ending]
+    )
 
 
 def render_witness_run(verdict: Verdict, script: Script) -> str:

@@ -25,7 +25,8 @@ def exposure_in_words(exposure: Mapping[str, int]) -> str:
     if exposed >= FEW_WRITES * writes:
         return met
     return (
-        f"{met} Only {exposed:,} of {plural(writes, 'acknowledged write')} came before the last fault ended."
+        f"{met} Only {exposed:,} of {plural(writes, 'acknowledged write')} came before the last fault ended, "
+        "so the run does not show that the others would survive a fault."
     )
 
 
@@ -37,10 +38,12 @@ def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
     by_roles = defaultdict(list)
     for fault, roles in not_tested.get("roles", {}).items():
         by_roles[listed(roles, "or")].append(fault)
-    clauses += [f"{listed(names, 'or')} on any {roles}" for roles, names in by_roles.items()]
+    clauses += [f"{listed(names, 'or')} of a node with the role {roles}" for roles, names in by_roles.items()]
     if values := not_tested.get("values"):
         examples = f"such as {listed(values[:EXAMPLES_OF_VALUES])}"
-        clauses.append(f"unusual values, {examples}, that are not declared in `takes`")
+        clauses.append(
+            f"unusual values, {examples} (to send them, list them in your system's `takes` setting)"
+        )
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
 
 

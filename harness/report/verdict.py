@@ -30,6 +30,14 @@ COLOURS = {"VALID": 32, "HOLDS": 32, "UNKNOWN": 33, "MISSED": 33, "INVALID": 31,
 """The ANSI colour of each verdict's word: green, yellow or red."""
 UNDECIDED = "auto"
 """The `method` of a check that no algorithm decided."""
+EVIDENCE = {
+    "notes": "the events that the nodes reported",
+    "exit status": "whether and how the nodes exited",
+    "healthy spans": "the times when the system had to serve",
+    "dependencies": "the dependencies between transactions",
+    "operations": "the clients' operations",
+}
+"""The methods that are named after what they look at. The others are algorithms."""
 FIRST_ANSWER = re.compile(r" If that is so, use --|(?<=options that apply\.) If ")
 ANSWER = re.compile(
     r" (?P<condition>If .*?|Otherwise), use (?P<options>--.*?)\.(?= If | Otherwise,| As it was|$)"
@@ -229,14 +237,14 @@ def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) ->
     """Say how much was checked under which faults; with `verbose` also by which methods."""
     told = f"Checked {plural(int(verdict.get('operations') or 0), 'operation')}"
     told += f" of {verdict['file']}" if "file" in verdict else ""
-    told += f" as {verdict['model']}" if verdict.get("model") else ""
+    told += f" against the model {verdict['model']}" if verdict.get("model") else ""
     if "faults" in (context := verdict.get("context") or {}):
         counts = Counter(each["fault"] for each in context["faults"])
         kinds = _counted(counts)
         told += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
     gates = verdict.get("gates", ())
     passed = gates and all(each.get("held") for each in gates) and (verbose or verdict["valid"] is not False)
-    summary = f"All {plural(len(gates), 'sanity check')} passed." if passed else ""
+    summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""
     if "faults" in context:
         lines = _with_reach(f"{told}.", summary, verdict, width - len(GAP), verbose=verbose)
     else:
@@ -245,12 +253,20 @@ def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) ->
     names = max((len(str(check.get("checker"))) for check in checks), default=0)
     for check in checks:
         outcome = WORDS.get(check.get("valid"), "UNKNOWN").lower()
-        method = f"  by {check['method']}" if check.get("method") not in (None, "", UNDECIDED) else ""
-        took = f" in {check['seconds']:.3f} s" if check.get("seconds") else ""
-        lines.append(
-            shorten(f"{GAP}{check.get('checker')!s:<{names}}  {outcome:<7}{method}{took}", width - len(GAP))
-        )
+        took = f" ({check['seconds']:.3f} s)" if check.get("seconds") else ""
+        first = f"{GAP}{check.get('checker')!s:<{names}}  {outcome:<7}  "
+        how = f"{_method_in_words(check.get('method'))}{took}".strip()
+        lines += wrap(how, width - len(GAP), first) if how else [first.rstrip()]
     return lines
+
+
+def _method_in_words(method: str | None) -> str:
+    if not method or method == UNDECIDED:
+        return ""
+    if method in EVIDENCE:
+        return f"judged from {EVIDENCE[method]}"
+    names = [f"`{name}`" for name in method.split("+")]
+    return f"decided by the checker's algorithm{'s' * (len(names) > 1)} {listed(names)}"
 
 
 def _with_reach(
@@ -286,7 +302,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
             told = shorten(observed_text(gate), 4 * width).removesuffix(".")
             yield from wrap(f"{gate.get('gate')}: {told}.", width, "- ")
     for each in verdict.get("requirements", ()):
-        figure = "not measured" if each["observed"] is None else number(each["observed"])
+        figure = "not measured" if each["observed"] is None else f"measured: {number(each['observed'])}"
         yield from wrap(
             f"Required {each['requirement']}: {'met' if each['held'] else 'missed'} ({figure}).", width
         )

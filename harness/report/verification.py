@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..store.directory import RunDirectory
 from .text import GAP, terminal_width, wrap
-from .verdict import coloured, command_line, joined
+from .verdict import WORDS, coloured, command_line, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -14,18 +15,18 @@ if TYPE_CHECKING:
     from splitbrain.checkers.verifier import Verification
 
 
-def render_verification(found: Verification, history: Path, check: str = "") -> str:
+def render_verification(found: Verification, history: Path, check: str = "", verdict: str = "") -> str:
     """Return whether a certificate holds, what it assumes, and what to do if it doesn't hold.
 
-    `check` names the check of a run that wrote the certificate.
+    `check` names the check of a run that wrote the certificate, and `verdict` is that run's, such as VALID.
     """
     word, width = {True: "HOLDS", False: "REFUSED", "unknown": "UNKNOWN"}[found.holds], terminal_width()
     reason, assumed, assumptions = found.reason.partition(" Assumed: ")
-    verdict = f"The verdict of the {check} check" if check else "The verdict"
+    which = f"The verdict of the {check} check, {verdict}," if check else "The verdict"
     if found.holds is True:
-        reason = f"{verdict} is confirmed. {reason}"
+        reason = f"{which} is confirmed by an independent check of its proof. {reason}"
     elif check:
-        reason = f"{verdict} is not confirmed. {reason}"
+        reason = f"{which} is not confirmed. {reason}"
     lines = coloured(wrap(reason, width, f"{word}  ", GAP), word)
     if assumed:
         lines += wrap(f"Assumed: {assumptions}", width, GAP)
@@ -40,6 +41,10 @@ def render_verification(found: Verification, history: Path, check: str = "") -> 
 
 def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], run: Path) -> str:
     """Return the answer for each certificate of a run, by its check, and name the checks that have none."""
-    answers = [[render_verification(each, run, name)] for name, each in found.items()]
-    rest = " ".join(f"The {name} check writes no certificate, so it was not verified." for name in unproved)
+    verdict = WORDS[RunDirectory(run).read("verdict.json")["valid"]]
+    answers = [[render_verification(each, run, name, verdict)] for name, each in found.items()]
+    rest = " ".join(
+        f"The {name} check writes no certificate (a proof that can be checked again), so it was not verified."
+        for name in unproved
+    )
     return joined([*answers, wrap(rest, terminal_width()) if unproved else []])

@@ -279,7 +279,7 @@ def _restore_permissions(folder: Path, code: Sequence[SourceFile]) -> None:
 def _changes(folder: Path, code: Sequence[SourceFile]) -> str:
     changed = [file.path for file in code if not file.built and _has_changed(folder, file)]
     if not changed and any(file.built for file in code):
-        return "its programs are those of this checkout"
+        return "the test is repeated with your code as it is now, not as it was when the run was recorded"
     if not changed:
         return "it is as it was in the run"
     more = len(changed) - MAX_CHANGES_NAMED

@@ -70,6 +70,9 @@ class Source:
         try:
             self._file = Opened(path)
         except (OSError, ValueError) as error:
+            if isinstance(error, FileNotFoundError):
+                missing = "there is no such file. Check its name, and which folder you are in."
+                raise HistoryError(self.name, None, missing) from error
             reason = error.strerror if isinstance(error, OSError) else error
             raise HistoryError(self.name, None, f"cannot be read: {reason}") from error
         self._ahead = b""

@@ -148,7 +148,7 @@ def test_a_server_gets_its_packages_its_libraries_and_privileges(written, servic
     assert apt.endswith(" db-server iproute2 iptables nftables")
     assert pip.endswith(f"{URL} click=={metadata.version('click')}")
     assert "privileged" in text
-    assert "The job needs other from conda-forge; install or build it with --setup COMMAND.\n" in warnings
+    assert "The job needs other from conda-forge. If the CI machine lacks that, repeat this" in warnings
 
 
 def test_a_job_for_an_image_gets_the_tools_and_nothing_is_fetched_to_write_it(written):
@@ -277,7 +277,7 @@ def test_a_server_that_names_no_package_is_warned_of(tmp_path, capsys):
     assert main(["init", "mine.py"]) == 0
     [name] = re.findall(r"class (\w+)\(Servers", (tmp_path / "mine.py").read_text())
     assert main(["ci", "github", f"./mine.py:{name}", "--install", "here"]) == 0
-    assert "lists no Debian `packages`; install or build it with --setup" in capsys.readouterr().err
+    assert "lists no Debian `packages`. If the CI machine lacks that," in capsys.readouterr().err
 
 
 @pytest.mark.slow

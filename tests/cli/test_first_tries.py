@@ -169,7 +169,7 @@ def test_weaker_levels_of_registers_and_sets_are_proved(lines, level, code, chec
 def test_a_long_fork_of_a_set_is_named_with_the_level_that_allows_it(check):
     _, reason = check(FORK, "--consistency", "snapshot-isolation")
     assert "long fork" in reason
-    assert "parallel-snapshot-isolation holds" in reason
+    assert "satisfies the weaker level parallel-snapshot-isolation" in reason
 
 
 @pytest.mark.parametrize("form", ["out.edn", "out.json"])

@@ -84,7 +84,7 @@ def test_what_was_not_decided_was_decided_by_nothing(tmp_path, capsys):
     path = tmp_path / "empty.jsonl"
     path.write_text("")
     assert main(["check", str(path)]) == 2
-    assert "by auto" not in capsys.readouterr().out
+    assert "`auto`" not in capsys.readouterr().out
 
 
 def test_a_contradiction_in_the_log_itself_is_refused(tmp_path, capsys):

@@ -149,7 +149,7 @@ def test_a_history_longer_than_any_buffer_is_read_whole(write):
 
 
 def test_a_missing_file_is_refused_in_a_sentence(tmp_path):
-    with pytest.raises(HistoryError, match="cannot be read: No such file"):
+    with pytest.raises(HistoryError, match=r"there is no such file\. Check its name"):
         read_history(tmp_path / "nothing")
 
 

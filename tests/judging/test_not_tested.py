@@ -29,8 +29,8 @@ def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
     coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), unsent_values(spec))
     assert coverage["hit"] == {"kill": ["n"]}
     assert not_tested_in_words(coverage["not_tested"]) == (
-        "Not tested: the fault wiped-disk; kill on any w; unusual values, such as negative and unicode, "
-        "that are not declared in `takes`."
+        "Not tested: the fault wiped-disk; kill of a node with the role w; unusual values, such as negative "
+        "and unicode (to send them, list them in your system's `takes` setting)."
     )
 
 
@@ -52,7 +52,7 @@ def test_a_fault_without_an_effect_has_tested_nothing():
             1,
             (
                 "4 operations ran during a fault. Only 4 of 42 acknowledged writes came before the last "
-                "fault ended."
+                "fault ended, so the run does not show that the others would survive a fault."
             ),
         ),
         (19, "4 operations ran during a fault."),

@@ -107,9 +107,11 @@ def test_nights_say_new_still_failing_and_not_seen_and_a_commit_closes_the_findi
     service.commit()
     first = service.run("schedule")
     findings = re.findall(r"^(shelf-\S+)  new$", first.log, re.MULTILINE)
-    assert (first.is_green, bool(findings), "This plan reproduces" in first.log) == (False, True, True), (
-        first.log
-    )
+    assert (first.is_green, bool(findings), "This plan causes the violation" in first.log) == (
+        False,
+        True,
+        True,
+    ), first.log
 
     for symptom in {re.match(r"shelf-\w+-\w{6}", each)[0] for each in findings}:
         repository.type("findings", "known", symptom, "--until", "2999-01-01", "--in-repo")

@@ -135,7 +135,7 @@ def test_the_report_of_a_moved_run_names_its_system_and_says_nothing_of_servers(
 
 def test_verify_takes_a_run_alone_and_refuses_a_changed_certificate(shape, capsys):
     assert main(["verify", str(RUN)]) == 0
-    assert capsys.readouterr().out.startswith("HOLDS  The verdict of the linearizable check is confirmed.")
+    assert capsys.readouterr().out.startswith("HOLDS  The verdict of the linearizable check, INVALID, is")
     certificate = RUN / "certificates/linearizable.json"
     certificate.write_text(json.dumps({**json.loads(certificate.read_text()), "model": "register"}))
     assert main(["verify", str(RUN), "--json"]) == 1

@@ -46,9 +46,9 @@ INVALID  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1,
   2. write 8 had returned when read 7 was invoked.
   3. No other operation can have written 7 by then.
 
-Checked 3 operations of a.jsonl as cas-register.
+Checked 3 operations of a.jsonl against the model cas-register.
 An operation's position is the index of its invocation in the history, counted from 0.
---certificate PROOF writes the certificate, which `splitbrain verify PROOF FILE` re-checks."""
+--certificate PROOF saves the proof, and `splitbrain verify PROOF FILE` checks it independently."""
 
 
 def test_a_stale_read_is_explained_by_the_order_that_contradicts_itself():

@@ -43,7 +43,7 @@ def test_the_line_tells_time_rate_outcomes_and_faults():
     stream = io.StringIO()
     run(stream, until=5.0, rate=1234.5, faults=["partition-1", "kill-2"])
     assert stream.getvalue() == (
-        "  5.0/30.0 s   1,234 ops/s  ok 5,000  fail 500  info 1  on: partition-1, kill-2\n"
+        "  5.0/30.0 s   1,234 ops/s  ok 5,000  failed 500  unknown 1  faults: partition-1, kill-2\n"
     )
 
 

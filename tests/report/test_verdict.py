@@ -51,7 +51,7 @@ def test_verbose_adds_each_kind_of_violation_the_methods_and_the_measurements(in
         "ES (election safety: two leaders in one term): n1 and n3 were both elected",
         'term 4, last 9, digest "cd"',
         "    first\n    \ufffd[31mlast",
-        "raft-invariants  invalid  by notes",
+        "raft-invariants  invalid  judged from the events that the nodes reported",
         "- operations-overlapped: no two operations overlapped.",
         "99th percentile",
     ):
@@ -86,7 +86,7 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
     }
     assert render_verdict(verdict, width=80, colour=False) == (
         "VALID  120 operations are linearizable. No node crashed by itself.\n"
-        "  Checked 120 operations, without faults. All 2 sanity checks passed.\n"
+        "  Checked 120 operations, without faults. The test itself passed all 2 sanity\n  checks.\n"
         "\n"
         "run:    store/kv/x\n"
         "report: splitbrain report store/kv/x"
@@ -96,7 +96,7 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
 def test_a_checked_file_names_itself_and_its_model():
     verdict = {"file": "a.edn", "model": "kv", "valid": "unknown", "reason": "Out of time.", "operations": 1}
     text = render_verdict(verdict, width=80, colour=False)
-    assert text == "UNKNOWN  Out of time.\n  Checked 1 operation of a.edn as kv."
+    assert text == "UNKNOWN  Out of time.\n  Checked 1 operation of a.edn against the model kv."
 
 
 def test_colour_marks_the_word_alone_and_only_on_request(invalid):
@@ -187,7 +187,7 @@ def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
     verdict = {"valid": True, "reason": "x", "requirements": [kept]}
     text = render_verdict(verdict, width=100, colour=False)
     assert text.startswith("VALID  x")
-    assert "Required p50<=2s: met (0.5)." in text
+    assert "Required p50<=2s: met (measured: 0.5)." in text
     missed = {"requirement": "p99<=2s", "held": False, "observed": None}
     text = render_verdict(verdict | {"requirements": [kept, missed]}, width=100, colour=False)
     assert text.startswith("MISSED  x")

@@ -52,7 +52,7 @@ def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain
     assert "VALID  SERIALIZABLE satisfied serializable in 30 trials." in ended.out
     assert ["phantom", "not", "in", "30", "*"] in map(str.split, ended.out.splitlines())
     assert "No trial uses FOR UPDATE" in ended.out
-    assert "not in 30" in (tmp_path / "store/sql-sqlite/table.html").read_text()
+    assert "0 of 30" in (tmp_path / "store/sql-sqlite/table.html").read_text()
 
 
 def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitbrain, shop):

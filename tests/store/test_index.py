@@ -148,7 +148,7 @@ def test_pruning_keeps_what_failed_and_the_latest(make, tmp_path, capsys):
     (tmp_path / "store/kv/latest").symlink_to("run-03")
     options = ["--store", str(tmp_path / "store"), "--older-than", "2026-12-05"]
     assert main(["runs", "prune", *options, "--dry-run"]) == 0
-    assert "2 of 5 runs would be removed" in capsys.readouterr().out
+    assert "2 of 5 stored runs would be removed" in capsys.readouterr().out
     assert main(["runs", "prune", *options]) == 0
     left = {each.name for each in (tmp_path / "store/kv").iterdir() if not each.is_symlink()}
     assert left == {"run-01", "run-03", "run-05"}

@@ -100,7 +100,10 @@ def _changed(
 
 def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]) -> Alternative:
     words, flags = listed([each.words for each in chosen]), " ".join(each.flags for each in chosen)
-    reason = f"The history is valid if {words}: use {flags}. Otherwise: {invalid.reason}"
+    reason = (
+        f"The history is valid if {words}: use {flags}. Only you know whether that is true, so there is no "
+        f"verdict yet. If it is not true, this is a violation: {invalid.reason}"
+    )
     return Alternative(reason, [case], f"{words} ({flags})")
 
 

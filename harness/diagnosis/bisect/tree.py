@@ -118,8 +118,8 @@ def repository_of(case: RunSpec) -> Path:
     file = file_of(case.system)
     if file is None or file.is_relative_to(Path(__file__).parents[2]):
         raise UsageError(
-            f"The system {case.system} is part of splitbrain itself; only one in a repository of your own "
-            "has other revisions."
+            f"The system {case.system} is part of splitbrain itself, so there are no commits of yours to "
+            "search. `bisect` finds the commit that broke a system whose code is in your own git repository."
         )
     if not file.exists():
         raise UsageError(f"The system can't be loaded: the file {file} does not exist.")

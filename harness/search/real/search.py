@@ -244,8 +244,9 @@ class RealSearch:
         if seconds is None or seconds >= startup + system.recovery + patience:
             return ""
         return (
-            f"--time-limit {seconds:g} may not be met: the first run is always finished, and {system.name} "
-            f"gets up to {startup:g} s to start, and {patience:g} s to recover from a fault."
+            f"--time-limit {seconds:g} may be exceeded, because the search always finishes its first run. "
+            f"In a run, {system.name} may take {startup:g} s to start, and {patience:g} s to recover from a "
+            "fault."
         )
 
     def _is_over_time(self) -> bool:

@@ -133,7 +133,9 @@ def _is_named(history, anomaly, level):
     result = check_isolation(history, ListAppend)
     assert result.valid is False
     assert anomaly in [each.evidence["anomaly"] for each in result.violations]
-    assert result.reason.endswith(f"; {level} holds." if level else " and all weaker levels.")
+    assert result.reason.endswith(
+        f"satisfies the weaker level {level}." if level else " and all weaker levels."
+    )
     verification = verify(json.loads(json.dumps(result.certificate)), history)
     assert verification.holds is True, verification.reason
 

@@ -28,7 +28,7 @@ def disagreements(lines, model):
             yield f"{level} fails, but {stronger[0]} holds"
         if "all weaker levels" in result.reason and holding & implied(level):
             yield f"{level} rules out all weaker levels, but {min(holding & implied(level))} holds"
-        if (named := re.search(r"; (\S+) holds", result.reason)) and named[1] not in holding:
+        if (named := re.search(r"the weaker level ([\w-]+)", result.reason)) and named[1] not in holding:
             yield f"{level} says that {named[1]} holds"
 
 

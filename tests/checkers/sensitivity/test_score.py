@@ -95,7 +95,7 @@ def test_few_values_with_crashes_score_low_and_say_what_would_go_missed(small):
     score = _score(*_valid(small, 3, operations=120, **POOR))
     assert score.bugs > 10
     assert score.share < 0.3
-    assert any(sentence.startswith("A bug would be missed if ") for sentence in score.missed)
+    assert any(sentence.startswith("This test would not have noticed if ") for sentence in score.missed)
 
 
 def test_writes_that_nobody_reads_score_nothing(small):
