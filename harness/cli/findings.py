@@ -164,7 +164,7 @@ def excuse(code: int, store: Path, *, since: str) -> int:
     with open_findings(store) as (_, found):
         shown = [each for each in found if each.last.at >= since]
     for finding in shown:
-        emit(f"{finding.id}: {state_of(finding)}")
+        emit(f"This failure is the finding {finding.id}: {state_of(finding)}")
     return VALID if shown and all(each.state == "known" for each in shown) else code
 
 
@@ -285,7 +285,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     if json_output:
         emit(json.dumps({"findings": to_json(nights)}))
     elif not chosen:
-        emit("No finding is open.")
+        emit("No finding is open, so there is nothing to replay. `splitbrain findings` lists them all.")
     if failed & wanting:
         return INVALID
     return UNKNOWN if any(night.finding in wanting for night in nights) else VALID

@@ -167,7 +167,7 @@ def _folder(path: Path) -> Path:
 
 def _tell(column: Column) -> None:
     kinds = plural(len(column.seen), "kind")
-    click.echo(f"{column.level}: {plural(column.trials, 'trial')}, {kinds} of anomaly", err=True)
+    click.echo(f"{column.level}: {plural(column.trials, 'trial')}, {kinds} of anomaly seen", err=True)
 
 
 def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -> int:

@@ -16,6 +16,7 @@ from splitbrain.findings.marks import change_remark
 from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
+from splitbrain.report.findings import render_findings
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.store.run_journals import RunResult
 
@@ -268,6 +269,13 @@ def test_a_known_finding_whose_replay_fails_does_not_fail_the_night(conclude, wh
     summary = conclude(VALID, plan=plan, before=earlier("new", tonight="still failing"))
     assert summary["exit_code"] == 0
     assert summary["findings"][0]["told"].startswith("still failing, known until")
+
+
+def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
+    conclude(VALID, before=earlier("new", tonight="still failing"))
+    text = render_findings(findings_of_store(tmp_path / "store"), [], "store")
+    assert f"{LOST_ID}  still failing" in text
+    assert "1 finding: 1 still failing." in text
 
 
 def test_a_torn_line_costs_no_later_night(tmp_path):

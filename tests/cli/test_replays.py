@@ -184,7 +184,7 @@ def test_what_is_neither_run_nor_replay_is_refused(refused, tmp_path):
     assert "does not exist" in refused("replay", tmp_path / "nothing")
     assert "not a run directory" in refused("replay", tmp_path)
     assert "not a run directory" in refused("shrink", tmp_path)
-    assert "can't be read" in refused("shrink", tmp_path / "nothing")
+    assert "does not exist" in refused("shrink", tmp_path / "nothing")
 
 
 def test_a_replay_that_breaks_nothing_cant_be_shrunk(refused, tmp_path):

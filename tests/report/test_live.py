@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 
 from splitbrain.cli.shrink import Progress
+from splitbrain.report.explore import ExplorationLine
 from splitbrain.report.progress import LiveLine
 
 
@@ -65,6 +66,14 @@ def test_the_last_state_stays_and_the_cursor_is_below_it():
     run(stream, until=0.3)
     assert stream.getvalue().endswith("no faults\n")
     assert " 0.3/30.0 s" in stream.getvalue().rsplit("\r", 1)[1]
+
+
+def test_a_log_says_once_that_a_search_is_being_prepared():
+    stream = io.StringIO()
+    with ExplorationLine(stream) as line:
+        for seconds in (1.0, 5.4, 6.1, 12.0):
+            line.pilots(seconds)
+    assert stream.getvalue().count("\n") == 1
 
 
 def test_a_terminal_line_never_wraps():

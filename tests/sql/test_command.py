@@ -50,7 +50,7 @@ def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain
     ended = splitbrain("sql", "sqlite:", "--runs", 30)
     assert ended.code == 0
     assert "VALID  SERIALIZABLE satisfied serializable in 30 trials." in ended.out
-    assert ["phantom", "not", "in", "30", "*"] in map(str.split, ended.out.splitlines())
+    assert ["phantom", "0", "of", "30", "*"] in map(str.split, ended.out.splitlines())
     assert "No trial uses FOR UPDATE" in ended.out
     assert "0 of 30" in (tmp_path / "store/sql-sqlite/table.html").read_text()
 

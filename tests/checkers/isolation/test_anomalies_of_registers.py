@@ -81,7 +81,7 @@ def test_a_lost_update_is_not_blamed_for_a_write_cycle_that_another_order_avoids
     )
     result = check_isolation(history, RwRegister, consistency="snapshot-isolation")
     assert [each.evidence["anomaly"] for each in result.violations] == ["lost-update"]
-    assert result.reason.endswith(" holds.")
+    assert "still satisfies the weaker level" in result.reason
 
 
 def test_a_read_of_what_was_aborted_is_named():
