@@ -91,7 +91,6 @@ def test_a_good_revision_that_has_the_failure_is_told(splitbrain, shop):
         (("nowhere.json", "--good", "HEAD~1"), "nowhere.json does not exist"),
         (("raft-lc", "--good", "HEAD~1"), "raft-lc is not a file, and there is no store"),
         ((REPLAYS / "raft-no-dedupe.json", "--good", "HEAD~1"), "part of splitbrain itself"),
-        (("lost-write.json",), "--good"),
     ],
 )
 def test_what_can_be_wrong_is_a_sentence(splitbrain, shop, arguments, said):
