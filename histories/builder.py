@@ -359,7 +359,9 @@ class HistoryBuilder:
 def build_history(
     lines: Iterable[Mapping[str, Any]], source: str = "<memory>", keyed: Keyed = "auto"
 ) -> History:
-    """Build a history from dictionaries, one for each line. `source` names it in error messages.
+    """Build a history from dictionaries, each of which is like one line of a history file.
+
+    Error messages call the history by the name `source`.
 
     Raises `HistoryError` if the lines don't form a history, for example if an outcome has no request.
     """

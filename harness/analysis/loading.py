@@ -27,7 +27,7 @@ REGISTER_FUNCTIONS = frozenset({"read", "write", "cas", "get", "put", "append", 
 
 
 def load_history(source: HistorySource, **options: Unpack[CheckKeywords]) -> History:
-    """Read a history exactly as `check` does, with the options that are remembered for its folder.
+    """Read a history exactly as `check` does, with any options that `remember` has saved in its folder.
 
     Args:
         source: a file, a directory that holds one history, or the entries of one as dictionaries.

@@ -4,8 +4,9 @@ To replicate another state machine, set `machine` in a subclass of `Server`.
 
     splitbrain run multipaxos --bug blank-slate
 
-1. A server that hears from no leader tries to become the leader. It runs phase 1 of Paxos once for all
-   undecided slots, and so learns what the servers of a majority have accepted there.
+1. A server that hears from no leader tries to become the leader. It asks the other servers to ignore
+   earlier leaders, and to report the commands that they have accepted for slots that are still undecided. A
+   majority must answer. This is the first phase of Paxos, and one request covers all those slots.
 2. It proposes the newest accepted command of each slot again, and fills empty slots with commands that do
    nothing.
 3. Each new command, reads included, gets the next slot. It needs only phase 2, in which a majority accepts

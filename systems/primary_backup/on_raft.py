@@ -1,8 +1,8 @@
 """The view service replicated by Raft, so that it survives the loss of a machine.
 
 All nodes of the view service watch the storage servers, and their Raft leader decides which is the primary.
-Each decision goes through Raft's log, and is ignored if a newer one came first. So an old and a new leader
-can't appoint two primaries at once.
+Each decision is written to Raft's log. If another decision has got there in the meantime, the late one is
+ignored. So an old and a new leader can't appoint two primaries at once.
 
     splitbrain run primary-backup-on-raft
 

@@ -1,7 +1,7 @@
 """Three-phase commit (Skeen 1981) adds a phase, so that no participant waits for a dead coordinator.
 
-It assumes that a silent node has crashed, which is not true during a partition. So this run of the unchanged
-protocol is INVALID:
+It assumes that a silent node has crashed, which is not true during a partition. The option `--bug faithful`
+removes no rule. It only adds the partition, and the protocol as it was published is then INVALID:
 
     splitbrain run three-phase-commit --bug faithful
 

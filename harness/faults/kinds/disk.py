@@ -58,7 +58,7 @@ class SlowDisk(Fault):
 
 
 class FullDisk(ProcessFault):
-    """Fill disks, and restart the nodes once there is room again. A node may exit meanwhile."""
+    """The nodes' disks are full, so a node may exit. Then splitbrain frees the space and restarts it."""
 
     name = "full-disk"
     summary = "fill disks, then free the space and restart the nodes"
