@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from splitbrain.checkers.isolation.levels import SESSIONS
 from splitbrain.systems.contract import Client
 from splitbrain.systems.system import Bug, System, find_bug
 
@@ -225,7 +224,7 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
 
 
 def _level(name: str) -> str:
-    if name == SESSIONS:
+    if name == "session-guarantees":
         raise UsageError(
             "A run can't take session-guarantees as its consistency level. Run it without --consistency, "
             "and then use `splitbrain check RUN/history.jsonl --consistency session-guarantees`. If your "
