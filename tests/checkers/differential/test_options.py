@@ -173,4 +173,6 @@ def test_the_verdict_under_any_options_is_that_of_the_oracle(seeds, tmp_path):
         if verdict.certificate is not None:
             assert splitbrain.verify(verdict.certificate, path).holds is True, said
         met.update((option, verdict.valid) for option in case.options)
-    assert {(option, valid) for option in DRAWN for valid in (True, False)} - met.keys() == set()
+    missed = {(option, valid) for option in DRAWN for valid in (True, False)} - met.keys()
+    # The fixed seeds have a history that is not even sequentially consistent. Other seeds may have none.
+    assert missed <= (set() if seeds.first == 0 else {("consistency", False)})
