@@ -220,7 +220,7 @@ def render_dry_run(dry_run: Mapping[str, Any]) -> str:
         {
             "test": what(each),
             "share of the time": f"{each['share']:.0%}",
-            "most runs": f"{each['runs'] or ''}",
+            "most runs": f"{each['runs'] or 'no limit'}",
         }
         for each in dry_run["tests"]
     ]

@@ -138,7 +138,7 @@ def _covered(verdict: Mapping[str, Any]) -> list[str]:
     if coverage["crash_points"]:
         sentences.append(
             f"The search found {plural(coverage['crash_points'], 'kind')} of disk operation at which a "
-            f"crash might lose data, and crashed a node at {coverage['crash_points_hit']} of them."
+            f"crash might lose data, and has tested a crash at {coverage['crash_points_hit']} of them so far."
         )
     sentences += _not_reached(coverage)
     sentences += filter(None, [not_covered(coverage.get("assertions", {}))])

@@ -46,7 +46,7 @@ def verdict_of(run: Mapping[str, Any]) -> str:
 
 def what(run: Mapping[str, Any]) -> str:
     """Describe a run's workload, backend and seeded bugs."""
-    bugs = f" with {run['bugs'].replace(' ', ' and ')}" if run["bugs"] else ""
+    bugs = f" with the seeded bug {run['bugs'].replace(' ', ' and ')}" if run["bugs"] else ""
     return f"{run['workload']} on {run['backend']}{bugs}" if run.get("workload") else ""
 
 

@@ -44,7 +44,7 @@ def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], ru
     verdict = WORDS[RunDirectory(run).read("verdict.json")["valid"]]
     answers = [[render_verification(each, run, name, verdict)] for name, each in found.items()]
     rest = " ".join(
-        f"The {name} check writes no certificate (a proof that can be checked again), so it was not verified."
+        f"The run also had a check called {name}. It leaves no proof that could be verified here."
         for name in unproved
     )
     return joined([*answers, wrap(rest, terminal_width()) if unproved else []])
