@@ -26,7 +26,9 @@ def planned(tmp_path_factory):
 
 @pytest.mark.slow
 def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
-    ended = splitbrain("run", "raft", "--on", "sim", "--time-limit", 20, "--seed", 1, "--rate", 60)
+    # The check of liveness needs a majority that stays up for long, and the default faults have blackouts.
+    faults = ("--faults", "partition,kill,pause")
+    ended = splitbrain("run", "raft", "--on", "sim", *faults, "--time-limit", 20, "--seed", 1, "--rate", 60)
     assert ended.code == 0, ended.verdict.get("reason")
     assert ended.failed_gates == set()
     checked = {check["checker"] for check in ended.verdict["checks"]}
