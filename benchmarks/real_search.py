@@ -82,7 +82,9 @@ def in_simulation(system: str, bug: str, options: argparse.Namespace, folder: st
         file = write_plan(Path(folder, "plan.json"), structs.replace(plan, faults=tuple(kept)))
         run = prepare(replace(case.options(space), on="sim", plan=file))
         spec = structs.replace(run.spec, environment=USUAL, patience=3 * space.system.recovery)
-        if kinds := assess(run.resolved, simulate(spec, run.resolved)).kinds:
+        kinds = assess(run.resolved, simulate(spec, run.resolved)).kinds
+        # On processes, such a plan does not test whether the system serves.
+        if kinds := [kind for kind in kinds if not (plan.safety_only and kind == "LIVE")]:
             return f"{kinds[0]} by seed {seed}"
     return None
 
