@@ -109,6 +109,28 @@ def test_a_script_marks_where_a_statement_blocks(postgresql):
         paste(as_text(script), ["psql", "-XAtq", postgresql.url], stack)
 
 
+def test_postgresql_does_not_analyze_the_scratch_table(postgresql, wait_until):
+    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.sql.database import open_database
+    from splitbrain.sql.engines import PostgreSQL
+
+    def is_analyzed(name):
+        return (
+            postgresql.ask(f"SELECT autoanalyze_count FROM pg_stat_user_tables WHERE relname = '{name}'")
+            != "0"
+        )
+
+    with open_database(PostgreSQL(), Endpoint.parse(postgresql.url)) as database:
+        rows = "SELECT n, n, n FROM generate_series(1000, 1200) AS n"
+        postgresql.ask(f"INSERT INTO {database.table} {rows}")
+        postgresql.ask(f"CREATE TABLE usual (id, k, v) AS {rows}")
+        try:
+            wait_until(lambda: is_analyzed("usual"))
+            assert not is_analyzed(database.table)
+        finally:
+            postgresql.ask("DROP TABLE usual")
+
+
 def test_a_reader_on_a_hot_standby_shows_the_read_only_anomaly(splitbrain, postgresql):
     ended = table(splitbrain, postgresql.url, "--replica", postgresql.standby(), "--level", "serializable")
     assert (ended.code, ended.cells["SERIALIZABLE"].keys()) == (1, {"read-only"})
