@@ -106,7 +106,8 @@ def test_a_class_inside_a_function_works_and_two_of_one_name_are_not_confused(st
 
         return Local
 
-    options = {"nodes": 1, "faults": ["power-cut"], "workload": "register", "seeds": 60, "shrink_seconds": 0}
+    # Only a failure that was shrunk is short enough for the correct class to get into the same situation.
+    options = {"nodes": 1, "faults": ["power-cut"], "workload": "register", "seeds": 60}
     assert simulate(local(stores.Store), **options).runs == 60
     with pytest.raises(ViolationFound, match="LIN"):
         simulate(local(stores.Hasty), directory=tmp_path, **options)
