@@ -62,8 +62,8 @@ def init(file: Path | None, system: str | None = None) -> None:
     file = file or Path(f"{PLACEHOLDER}.py")
     if file.suffix not in (".py", ".toml"):
         raise UsageError(
-            f"Name the file to write: {file}.py to describe your system in Python, or {file}.toml to describe "
-            f"it without code. To copy our Raft into the folder {file} instead, add --copy raft."
+            f"Name the file to write: {file}.py to describe your system in Python, or {file}.toml to "
+            f"describe it without code. To copy our Raft into the folder {file} instead, add --copy raft."
         )
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_-]*", file.stem):
         raise UsageError(
