@@ -13,9 +13,10 @@ it alive. A renewal that timed out can only have made a lease longer, which is a
 
 Only certain bounds count. The server starts the `ttl` after the client sent the grant or renewal, and decides
 an answer before the client has it. So a lease that is reported gone less than `ttl` after an acknowledged
-renewal was *sent* has expired early, however slow the network or the client. No upper bound is certain: etcd,
-for one, starts every `ttl` again after an election. A lease that is never seen to end leaves the verdict
-unknown.
+renewal was *sent* has expired early, however slow the network or the client. A read that lacks the key does
+not show that the `ttl` has yet to start: etcd's clients first get a lease, and then put the key on it. No
+upper bound is certain: etcd, for one, starts every `ttl` again after an election. A lease that is never seen
+to end leaves the verdict unknown.
 """
 
 from __future__ import annotations
@@ -162,15 +163,15 @@ def _enter_absences(reads: Sequence[Operation], leases: dict[Hashable, Lease], b
 def _wrong_end(lease: Lease) -> Anomaly | None:
     """Return the first answer that the lease was gone which fits neither before nor after its life.
 
-    Such an answer is placed after the end if possible. Otherwise it delays the beginning, and so the end.
+    Such an answer is placed after the end if possible. Otherwise it delays the creation of the key.
     """
     ttl, begun_by = lease.grant.value, lease.begun_by
     last_alive = max(lease.alive, key=lambda operation: operation.invoke)
     renewals = [operation for operation in lease.alive if operation.f == "renew"]
     since = max([lease.grant, *renewals], key=lambda operation: operation.invoke)
     revokes = [call for call in lease.calls if call.f == "revoke"]
+    latest = max(last_alive.invoke, since.invoke)
     for gone in sorted(lease.gone, key=end_of):
-        latest = max(last_alive.invoke, since.invoke)
         revoked = any(
             revoke.invoke < end_of(gone) and (revoke.status == "info" or end_of(revoke) > latest)
             for revoke in revokes
@@ -181,7 +182,9 @@ def _wrong_end(lease: Lease) -> Anomaly | None:
             return (
                 _came_back(lease, gone, last_alive) if latest > end_of(gone) else _early(lease, since, gone)
             )
-        since = max(since, gone, key=lambda operation: operation.invoke)
+        latest = max(latest, gone.invoke)
+        if renewals:  # they come after the creation, and start the ttl again
+            since = max(since, gone, key=lambda operation: operation.invoke)
     return None
 
 

@@ -77,15 +77,19 @@ def _lease(
         return revoked or all(gone.end_time - one.time >= CERTAIN_SHARE_OF_TTL * ttl for one in since)
 
     # An answer that can't lie after the lease's end lies before its beginning, if it began early enough.
+    # Only a renewal has to come after it: a lease can be granted, and its ttl run, before its key is put.
     for gone in (gone for gone in answers if gone.invoke < end(first)):
         after = max(last_alive, *(start.invoke for start in starts))
-        if after > end(gone) or not may_have_ended(gone, [*starts, *renewals], after):
+        if after > end(gone) or not may_have_ended(
+            gone, [*(starts if renewals else [grant]), *renewals], after
+        ):
             starts = [max(*starts, gone, key=lambda operation: operation.invoke)]
     late = [gone for gone in answers if gone.invoke > end(first)]
     for gone in late:
-        since = [*starts, *(renewal for renewal in renewals if renewal.invoke < end(gone))]
+        renewed = [renewal for renewal in renewals if renewal.invoke < end(gone)]
+        since = [*starts, *renewed] if renewed else [grant]
         if not may_have_ended(
-            gone, since, max(one.invoke for one in (*since, *alive) if one.invoke < end(gone))
+            gone, since, max(one.invoke for one in (*starts, *since, *alive) if one.invoke < end(gone))
         ):
             yield "refused-renewal" if gone.f == "renew" else "early-expiry", gone
     ended = min(map(end, late), default=math.inf)

@@ -1,7 +1,7 @@
 """Leases, from etcd's API: a key exists from its grant until it is revoked, or expires after its ttl.
 
 A renewal starts the ttl again. Expiry may come late, and a tenth of the ttl early, for the drift of clocks.
-Each key is judged by itself.
+A grant is two requests, so its ttl may start before its key exists. Each key is judged by itself.
 """
 
 from itertools import count
@@ -77,7 +77,7 @@ def _allows(key, operations):
             renewed = at + 0.9 * TTL * SECOND
             says = key in (call.result or ()) if call.f == "leased-keys" else call.result
             if call.f in ("grant", "revoke"):
-                yield at, renewed if call.f == "grant" else None
+                yield at, call.time + 0.9 * TTL * SECOND if call.f == "grant" else None
             elif call.status == "info" or says is (alive is not None):
                 yield at, renewed if alive is not None and call.f == "renew" else alive
 

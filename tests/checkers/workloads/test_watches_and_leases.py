@@ -135,6 +135,10 @@ LEASES = {
     "revoked": ([*HELD, grant(16, "l"), revoke(16, "l"), keys(18)], True),
     "perhaps revoked": ([*HELD, grant(16, "l"), revoke(16, "l", by=2, end="info"), keys(18)], True),
     "a read during the grant": ([around(grant(0), keys(0)), *HELD[1:], keys(18)], True),
+    "a key that is put long after its lease was granted": (
+        [*HELD, keys(18), grant(20, "l", by=2, end="info"), keys(27), keys(28, "l"), keys(30)],
+        True,
+    ),
     "never gone": (HELD, "unknown"),
     "never renewed": ([grant(0), keys(5, "k"), keys(11)], "unknown"),
     "never left to expire": ([*HELD, revoke(16), keys(17)], "unknown"),
