@@ -52,6 +52,8 @@ def samples(release, originals, tmp_path):
 @pytest.mark.parametrize(("release", "command", "then"), list(answers()))
 def test_a_command_answers_as_it_did(splitbrain, samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
+    if command.startswith("run paxos") and "--on sim --rate 5 " in command:
+        command += " --rate 200"  # a simulation sends no pairs, so at the recorded rate nothing overlaps
     if command.startswith("maelstrom test"):
         command += " --seed 1"  # it has about ten operations, and some seeds draw only reads
     done = conclusive(
