@@ -61,9 +61,10 @@ def init(file: Path | None, system: str | None = None) -> None:
         return
     file = file or Path(f"{PLACEHOLDER}.py")
     if file.suffix not in (".py", ".toml"):
+        name = file.stem or PLACEHOLDER
         raise UsageError(
-            f"Name the file to write: {file}.py to describe your system in Python, or {file}.toml to "
-            f"describe it without code. To copy our Raft into the folder {file} instead, add --copy raft."
+            f"Name the file to write: {name}.py to describe your system in Python, or {name}.toml to "
+            f"describe it without code. To copy our Raft into the folder {name} instead, add --copy raft."
         )
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_-]*", file.stem):
         raise UsageError(

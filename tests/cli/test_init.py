@@ -98,6 +98,7 @@ def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
         (["--copy", "etcd"], "no reference system 'etcd'"),
         (["my-raft", "--copy", "raft"], "is a Python package"),
         (["myraft"], "add --copy raft"),
+        (["mydb.txt"], "write: mydb.py to"),
     ],
 )
 def test_a_copy_that_can_not_work_is_refused(splitbrain, tmp_path, arguments, said):

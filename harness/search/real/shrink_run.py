@@ -142,7 +142,7 @@ def shrink_run(
     if spec.plan.trials:
         raise UsageError(
             f"{directory.path} is a run of `explore --sweep`, which has no load or timing to shrink. For "
-            "each finding, the sweep names a run that is already as small as it can be."
+            "each finding, the sweep names a run that has just one attempt with faults."
         )
     system = prepare_again(spec).resolved.system
     output = output or folder / f"shrunk-{kind}.plan.json"
