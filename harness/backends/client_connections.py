@@ -1,8 +1,8 @@
 """Client connections in the controller's process, one per client session and node.
 
-Clients connect to nodes directly. Policies with `CLIENTS` as a link end are applied here, by the same `Link`
-class that the proxies use. A connection is opened by its first message, and closed when its session is
-retired or its node goes down.
+Clients connect to nodes directly. Policies with `CLIENTS` as a link end are applied here, by the same
+`LinkState` class that the proxies use. A connection is opened by its first message, and closed when its
+session is retired or its node goes down.
 
 The kind of failure determines the history. `ClientUnreachable` is reported only if the connection was never
 established, so no message can have arrived. An established connection that breaks is `ClientDisconnected`,
@@ -27,7 +27,7 @@ from splitbrain.systems.node import ADMINISTRATOR
 from splitbrain.systems.runtime.streams import Stream, connect
 from splitbrain.systems.runtime.wire import credential
 
-from ..agent.network.link_policy import Link, lift_all, total
+from ..agent.network.link_policy import LinkState, lift_all, total
 from .base import CLIENTS, Action, LinkPolicy, Probe, Request
 from .events import ActionDone, ClientDisconnected, ClientMessage, ClientUnreachable
 from .parts import Clients
@@ -54,8 +54,8 @@ class NodeClients(Clients):
 
     def open(self, cluster: ProcessCluster) -> None:
         self._cluster, self._clock, self._probes = cluster, cluster.clock, cluster.probes
-        self._requests = {node: Link(CLIENTS, node, cluster.seed) for node in cluster.nodes}
-        self._replies = {node: Link(node, CLIENTS, cluster.seed) for node in cluster.nodes}
+        self._requests = {node: LinkState(CLIENTS, node, cluster.seed) for node in cluster.nodes}
+        self._replies = {node: LinkState(node, CLIENTS, cluster.seed) for node in cluster.nodes}
         links = [*self._requests.values(), *self._replies.values()]
         self._links = {(link.source, link.destination): link for link in links}
 
@@ -122,13 +122,15 @@ class NodeClients(Clients):
         times = [*(link.due() for link in shaped), *(until for _, until in self._asked.values())]
         return min(filter(None, times), default=None)
 
-    def _admit(self, link: Link, connection: _Connection, sink: Callable[[bytes], None], line: bytes) -> None:
+    def _admit(
+        self, link: LinkState, connection: _Connection, sink: Callable[[bytes], None], line: bytes
+    ) -> None:
         striker = link.admit(sink, line, self._clock())
         if striker is not None and not striker.silent:
             connection.stream.close()
             self.broken(connection)
 
-    def _pump(self, link: Link) -> None:
+    def _pump(self, link: LinkState) -> None:
         for sink, lines in link.take(self._clock()):
             sink(lines)
 

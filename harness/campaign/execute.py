@@ -25,7 +25,7 @@ from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .outages import HOST_WAIT_SECONDS, HostLostError, Outages
 from .plan import CampaignPlan, Test, read_plan
-from .record import Record, has_ended, last_campaign_of, path_from_store, read_record, write_record
+from .record import CampaignRecord, has_ended, last_campaign_of, path_from_store, read_record, write_record
 from .retests import Tried, due_retests, replay_finding
 from .runs import Runs
 from .schedule import Schedule
@@ -51,7 +51,7 @@ class Campaign(NamedTuple):
 
     folder: Path
     store: Path
-    record: Record
+    record: CampaignRecord
     plan: CampaignPlan
     tests: tuple[Test, ...]
     goes_on: bool
@@ -93,7 +93,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     if plan.guided:
         remark = f"{remark} {remark_on_guided_campaign(store / CAMPAIGNS)}".lstrip()
     started = now.isoformat(timespec="seconds")
-    record = Record(
+    record = CampaignRecord(
         plan=text,
         source=str(path),
         file=file,

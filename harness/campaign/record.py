@@ -27,7 +27,7 @@ class Commits(Struct, frozen=True, kw_only=True):
     newest: tuple[str, ...] = ()
 
 
-class Record(Struct, frozen=True, kw_only=True):
+class CampaignRecord(Struct, frozen=True, kw_only=True):
     """The choices that were fixed when a campaign began."""
 
     version: Literal[1] = 1
@@ -50,25 +50,25 @@ class Record(Struct, frozen=True, kw_only=True):
     """What was committed since that one, by the name of each system."""
 
 
-def read_record(folder: Path) -> Record:
+def read_record(folder: Path) -> CampaignRecord:
     """Read the record in a campaign's folder. Raises UsageError if it is damaged."""
     document = load_json(folder / RECORD, "The record")
     version_of(document, 1, folder / RECORD)
-    return from_json(Record, document, str(folder / RECORD))
+    return from_json(CampaignRecord, document, str(folder / RECORD))
 
 
-def write_record(folder: Path, record: Record) -> None:
+def write_record(folder: Path, record: CampaignRecord) -> None:
     """Write the record of a campaign atomically."""
     replace_file(folder / RECORD, json.dumps(to_json(record), indent=1) + "\n")
 
 
-def has_ended(folder: Path, record: Record) -> bool:
+def has_ended(folder: Path, record: CampaignRecord) -> bool:
     """Return whether a campaign is over. Earlier releases recorded the end before they wrote the reports."""
     return record.ended is not None and (folder / SUMMARY).is_file()
 
 
 def path_from_store(file: Path, store: Path) -> str:
-    """Return what `Record.file` holds for a campaign file."""
+    """Return what `CampaignRecord.file` holds for a campaign file."""
     return os.path.relpath(file.resolve(), store.resolve())
 
 

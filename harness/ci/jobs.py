@@ -67,7 +67,7 @@ class Tested(NamedTuple):
     night_options: tuple[str, ...] | None = None
 
 
-class Step(NamedTuple):
+class JobStep(NamedTuple):
     """A command that tests a system."""
 
     command: str
@@ -141,7 +141,7 @@ class Job:
         )
         return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
 
-    def tests(self) -> dict[str, Step]:
+    def tests(self) -> dict[str, JobStep]:
         """Return the commands that test the systems, by the name of their step."""
         seconds, store = f"{self.seconds:g}", ("--store", STORE)
         is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
@@ -155,9 +155,9 @@ class Job:
         tests = {}
         for number, (system, search_options, night_options) in enumerate(self.systems, 1):
             name = "it" if len(self.systems) == 1 else _step_name(system, number, self.systems)
-            tests[f"Run {name} on real processes"] = Step(command(("run", system, *limit), self.options))
+            tests[f"Run {name} on real processes"] = JobStep(command(("run", system, *limit), self.options))
             if search_options is not None:
-                tests[f"Search {name} in simulation"] = Step(
+                tests[f"Search {name} in simulation"] = JobStep(
                     command(("explore", system, "--time-limit", seconds), search_options)
                 )
             if night_options is not None:
@@ -171,7 +171,7 @@ class Job:
                     "--shrink",
                     "0",
                 )
-                tests[f"Search {name} on real processes"] = Step(
+                tests[f"Search {name} on real processes"] = JobStep(
                     command(words, night_options), only_at_night=True
                 )
         return tests
@@ -233,10 +233,12 @@ class CampaignJob(Job):
         """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
         return ("campaign", self.systems[0].system, *allowing((".", *self.needs.endpoints)), *self.options)
 
-    def tests(self) -> dict[str, Step]:
+    def tests(self) -> dict[str, JobStep]:
         """Return the command that runs the campaign."""
         return {
-            "Run the campaign": Step(_join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT))
+            "Run the campaign": JobStep(
+                _join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)
+            )
         }
 
     def reports(self, service: str) -> list[str]:  # noqa: ARG002  the same everywhere

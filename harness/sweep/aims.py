@@ -49,7 +49,7 @@ BEST_FIRST: tuple[Mark | None, ...] = (
 """The `only` of a point. Without one, it has a label that is enough, or asks for the shape of the reply."""
 
 
-class Step(NamedTuple):
+class ScenarioStep(NamedTuple):
     """A message of a scenario: where to aim, and what has to be struck there."""
 
     point: MessagePoint
@@ -107,7 +107,7 @@ def is_right_after(message: Message, steps: Iterable[Message]) -> bool:
     )
 
 
-def steps_of(calls: Sequence[BaselineCall]) -> list[Step]:
+def steps_of(calls: Sequence[BaselineCall]) -> list[ScenarioStep]:
     """Return the steps that most of these calls have, in the order of their messages."""
     chosen: dict[MessagePoint, list[tuple[BaselineCall, Message]]] = {}
     taken: dict[BaselineCall, dict[int, Message]] = {call: {} for call in calls}
@@ -152,9 +152,9 @@ def _aims_in(call: BaselineCall) -> Callable[[Message], list[MessagePoint]]:
     return aims
 
 
-def _step(point: MessagePoint, seen: Sequence[tuple[BaselineCall, Message]]) -> Step:
+def _step(point: MessagePoint, seen: Sequence[tuple[BaselineCall, Message]]) -> ScenarioStep:
     is_awaited = all(call.may_await(message) for call, message in seen)
-    return Step(point, replace(expected_of([message for _, message in seen]), is_awaited=is_awaited))
+    return ScenarioStep(point, replace(expected_of([message for _, message in seen]), is_awaited=is_awaited))
 
 
 def expected_of(messages: Sequence[Message]) -> Expected:
@@ -168,5 +168,5 @@ def expected_of(messages: Sequence[Message]) -> Expected:
     )
 
 
-def _rounds(step: Step) -> int:
+def _rounds(step: ScenarioStep) -> int:
     return WRITE_ROUNDS if step.expected.may_write else READ_ROUNDS

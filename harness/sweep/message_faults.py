@@ -36,7 +36,7 @@ from ..faults import trials
 from ..faults.trials import HOLDS, MESSAGE_FAULTS, FaultName, MessageFault, MessagePoint
 from ..servers.adapter import Servers
 from ..servers.roles import roles_of
-from .aims import Step, aims_at, expected_of, numbered
+from .aims import ScenarioStep, aims_at, expected_of, numbered
 from .baseline import FROM_SECOND_NODE
 from .grid import Experiment, Script
 from .trials.idle import unasked_roles
@@ -174,7 +174,7 @@ def second_node_of(scenario: Scenario, scenarios: Sequence[Scenario]) -> int:
     return way.nodes[0] if differs or way.is_first else 1
 
 
-def _experiment(scenario: Scenario, row: str, step: Step, script: Script, tier: Tier) -> Experiment:
+def _experiment(scenario: Scenario, row: str, step: ScenarioStep, script: Script, tier: Tier) -> Experiment:
     return Experiment(
         group=scenario.title,
         step=row,

@@ -13,7 +13,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from ..backends.base import CLIENTS
-from .aims import Step, steps_of
+from .aims import ScenarioStep, steps_of
 from .baseline import FROM_SECOND_NODE, REPEATS, Purpose
 
 if TYPE_CHECKING:
@@ -33,10 +33,10 @@ class Scenario:
 
     way: Script
     calls: Sequence[BaselineCall]
-    steps: list[Step]
+    steps: list[ScenarioStep]
     is_at_limit: bool = False
     title: str = ""
-    repeated: list[Step] = field(default_factory=list)
+    repeated: list[ScenarioStep] = field(default_factory=list)
     """The steps that get all their faults in an earlier scenario, which sends the same requests."""
 
     @property
@@ -59,7 +59,7 @@ class Scenario:
         caused = (one for call in self.calls for one in filter(call.may_cause, call.messages))
         return max((message.lease for message in caused), default=0.0)
 
-    def checks_before(self, step: Step) -> bool:
+    def checks_before(self, step: ScenarioStep) -> bool:
         """Return whether the operation reads the data of a step before it gets there, as most races do."""
         read: set[str] = set()
         for message in self.calls[0].awaited:
@@ -69,7 +69,7 @@ class Scenario:
                 read.update(message.touches)
         return False
 
-    def named_steps(self) -> Iterator[tuple[str, Step]]:
+    def named_steps(self) -> Iterator[tuple[str, ScenarioStep]]:
         """Yield each step with the name of its row. `#2` is the second step with that request."""
         counts: Counter[str] = Counter()
         for step in self.steps:
@@ -147,7 +147,7 @@ def _state(way: Script) -> tuple[object, ...]:
     return way.operation, way.before, way.nodes, way.is_first
 
 
-def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[Step]:
+def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioStep]:
     """Return the steps that an earlier scenario has too, unless this one writes after other requests."""
     own = [other for other in earlier if other.way.operation == scenario.way.operation]
     requests = Counter(step.point.kind for step in scenario.steps)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ...result import Violation
     from .facts import Commit, Digest, Election, Facts, LogSpan
 
-Link: TypeAlias = "tuple[Digest, NodeNote]"
+ChainLink: TypeAlias = "tuple[Digest, NodeNote]"
 """The digest below an entry, and the note of the node that states it."""
 
 
@@ -23,7 +23,7 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
     if not facts.elections:
         return
     commits = facts.earliest_commits()
-    chains: dict[str, dict[tuple[int, Digest], Link | None]] = {}
+    chains: dict[str, dict[tuple[int, Digest], ChainLink | None]] = {}
     for election in sorted(facts.elections, key=lambda each: each.term):
         node = election.note.node
         found = _missing(election, commits, facts)
@@ -35,9 +35,9 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
             yield found
 
 
-def _chain(spans: Sequence[LogSpan]) -> dict[tuple[int, Digest], Link | None]:
+def _chain(spans: Sequence[LogSpan]) -> dict[tuple[int, Digest], ChainLink | None]:
     """Return the digest below each digest, by a node's notes; None where they disagree."""
-    below: dict[tuple[int, Digest], Link | None] = {}
+    below: dict[tuple[int, Digest], ChainLink | None] = {}
     for first, entries, previous, note, _ in spans:
         before = previous
         for index, (_, digest) in enumerate(entries, first):
@@ -87,7 +87,7 @@ def _dropped(commit: Commit, elected: NodeNote, facts: Facts) -> list[str]:
 def _different(
     election: Election,
     commits: Mapping[int, Mapping[Digest, Commit]],
-    below: Mapping[tuple[int, Digest], Link | None],
+    below: Mapping[tuple[int, Digest], ChainLink | None],
 ) -> Violation | None:
     """The leader's digest chain differs from a digest that an earlier term had committed."""
     end = f"leader of term {election.term}, its log ends at {election.last} with digest {election.digest}"

@@ -157,7 +157,7 @@ class _Waiting(NamedTuple):
     line: bytes
 
 
-class Link:
+class LinkState:
     """One directed link. Times are integer nanoseconds of the caller's monotonic clock.
 
     `plain` is true while it has no policy and no backlog. The caller may then forward lines itself, and adds
@@ -323,12 +323,12 @@ class Link:
         return [(sink, b"".join(lines)) for sink, lines in out]
 
 
-def lift_all(links: Iterable[Link], fault: str, now: int) -> dict[str, Any]:
+def lift_all(links: Iterable[LinkState], fault: str, now: int) -> dict[str, Any]:
     """Remove a fault's policies from these links, and return the evidence of its strikes."""
     lifted = [striker for link in links if link.lift(fault, now) for striker in link.strikers.lift(fault)]
     return evidence_of(lifted, now)
 
 
-def total(links: Iterable[Link]) -> Counts:
+def total(links: Iterable[LinkState]) -> Counts:
     """Return the counters of these links, added up."""
     return Counts(*(sum(column) for column in zip(*(link.counts for link in links), strict=True)))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.streams import LOOPBACK
 
-from .link_policy import Link, LinkPolicy, lift_all, total
+from .link_policy import LinkPolicy, LinkState, lift_all, total
 from .proxy import Proxy
 
 if TYPE_CHECKING:
@@ -76,10 +76,10 @@ class ProxiedLinks(Links):
         elsewhere: Mapping[str, tuple[str, int]] | None = None,
     ) -> None:
         self._clock = clock
-        self._lines_before: dict[str, dict[Link, int]] = {}
+        self._lines_before: dict[str, dict[LinkState, int]] = {}
         """For each fault that is on, how many lines each of its links had carried when it began."""
         self._proxies = {
-            (source, destination): Proxy(selector, Link(source, destination, seed), clock)
+            (source, destination): Proxy(selector, LinkState(source, destination, seed), clock)
             for source in nodes
             for destination in (*nodes, *(elsewhere or ()))
             if source != destination

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     import selectors
     from collections.abc import Callable
 
-    from .link_policy import Link
+    from .link_policy import LinkState
 
 MAX_BUFFERED_BYTES = 1024 * 1024
 """Bytes waiting for a slow receiver at which the proxy stops reading from the sender."""
@@ -36,7 +36,7 @@ MAX_LINE_BYTES = 80 * 1024 * 1024
 class Proxy:
     """A listening port for one directed link; `port` stays the same for as long as it is open."""
 
-    def __init__(self, selector: selectors.BaseSelector, link: Link, clock: Callable[[], int]) -> None:
+    def __init__(self, selector: selectors.BaseSelector, link: LinkState, clock: Callable[[], int]) -> None:
         self.link = link
         self.target: tuple[str, int] | None = None
         """Where the destination listens for peers, None while it is known to be down."""
@@ -80,7 +80,7 @@ class _Relay:
     _downstream: Stream
     _upstream: Stream
 
-    def __init__(self, link: Link, clock: Callable[[], int], forget: Callable[[_Relay], None]) -> None:
+    def __init__(self, link: LinkState, clock: Callable[[], int], forget: Callable[[_Relay], None]) -> None:
         self._link = link
         self._clock = clock
         self._forget = forget

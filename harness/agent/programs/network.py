@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.program_protocol import Message, is_client
 
-from ..network.link_policy import Counts, Link, LinkPolicy, lift_all, total
+from ..network.link_policy import Counts, LinkPolicy, LinkState, lift_all, total
 from ..network.links import Links
 from .services import new_services
 
@@ -71,8 +71,8 @@ class Network(Links):
         self._clock = clock
         self._to_client = to_client
         self._seed = seed
-        self._links: dict[tuple[str, str], Link] = {}
-        self._impaired: dict[Link, None] = {}
+        self._links: dict[tuple[str, str], LinkState] = {}
+        self._impaired: dict[LinkState, None] = {}
         """The links that have a policy or a backlog."""
         self._services = new_services(Random(f"{seed}/services"))
         self._latency = latency * SECOND
@@ -147,14 +147,14 @@ class Network(Links):
         else:
             self.send(dest, Message(dest, message.src, service.answer(message.src, message.body)))
 
-    def _link(self, source: str, destination: str) -> Link:
+    def _link(self, source: str, destination: str) -> LinkState:
         """Return a link, made on first use: a large cluster uses few of its pairs."""
         link = self._links.get((source, destination))
         if link is None:
-            link = self._links[source, destination] = Link(source, destination, self._seed)
+            link = self._links[source, destination] = LinkState(source, destination, self._seed)
         return link
 
-    def _cross(self, link: Link, sink: Callable[[bytes], None], line: bytes) -> None:
+    def _cross(self, link: LinkState, sink: Callable[[bytes], None], line: bytes) -> None:
         if link.plain:
             link.lines += 1
             sink(line)

@@ -6,7 +6,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from splitbrain.agent.network.link_policy import MAX_QUEUED_BYTES, NO_POLICY, Link, LinkPolicy, combine, total
+from splitbrain.agent.network.link_policy import (
+    MAX_QUEUED_BYTES,
+    NO_POLICY,
+    LinkPolicy,
+    LinkState,
+    combine,
+    total,
+)
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
@@ -16,7 +23,7 @@ class Receiver:
     """A link with one sink that remembers what arrived."""
 
     def __init__(self, seed: int = 1) -> None:
-        self.link = Link("n1", "n2", seed)
+        self.link = LinkState("n1", "n2", seed)
         self.arrived: list[bytes] = []
         self.ended = False
 
@@ -135,7 +142,7 @@ def test_loss_and_duplication_hit_about_as_many_lines_as_asked_and_count_them():
 def test_the_same_seed_loses_the_same_lines_and_another_link_others():
     def survivors(source: str, seed: int) -> list[bytes]:
         receiver = Receiver()
-        receiver.link = Link(source, "n2", seed)
+        receiver.link = LinkState(source, "n2", seed)
         receiver.link.lay("lossy", LinkPolicy(loss=0.5), 0)
         receiver.send(*numbered(100))
         return receiver.arrived

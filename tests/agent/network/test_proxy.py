@@ -9,7 +9,7 @@ from contextlib import suppress
 
 import pytest
 
-from splitbrain.agent.network.link_policy import Link, LinkPolicy
+from splitbrain.agent.network.link_policy import LinkPolicy, LinkState
 from splitbrain.agent.network.proxy import MAX_BUFFERED_BYTES, Proxy
 
 HELLO = b'{"hello":{}}\n'
@@ -20,7 +20,7 @@ class Wire:
 
     def __init__(self) -> None:
         self.selector = selectors.DefaultSelector()
-        self.link = Link("n1", "n2", 1)
+        self.link = LinkState("n1", "n2", 1)
         self.proxy = Proxy(self.selector, self.link, time.monotonic_ns)
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.listener.setblocking(False)
