@@ -1,10 +1,11 @@
 """What `make test` costs a newcomer, in turn with an earlier commit. It needs root, for `.ci/bare`.
 
-python benchmarks/cost_of_tests.py [--against 74c60c0]
+python benchmarks/cost_of_tests.py [--against 74c60c0] [--tests FOLDER]
 """
 
 import argparse
 import os
+import shlex
 import subprocess
 import tempfile
 from pathlib import Path
@@ -14,9 +15,10 @@ PHASES = {"set-up": ".venv/compiled", "tests": "test"}
 """The targets of make, in their order."""
 
 
-def cost(revision: str) -> dict[str, tuple[float, float]]:
+def cost(revision: str, tests: str) -> dict[str, tuple[float, float]]:
     """Return the wall and processor seconds of each phase in a fresh clone, with nothing cached."""
-    script = "; ".join(["TIMEFORMAT='took %R %U %S'", *(f"time make {target}" for target in PHASES.values())])
+    commands = (f"time make {target} TESTS={shlex.quote(tests)}" for target in PHASES.values())
+    script = "; ".join(["TIMEFORMAT='took %R %U %S'", *commands])
     uncached = {name: value for name, value in os.environ.items() if name != "SPLITBRAIN_BUILD_CACHE"}
     with tempfile.TemporaryDirectory() as clone:
         subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
@@ -35,8 +37,9 @@ def cost(revision: str) -> dict[str, tuple[float, float]]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--against", default="74c60c0")
-    against = parser.parse_args().against
-    ours, theirs = cost("HEAD"), cost(against)
+    parser.add_argument("--tests", default="", metavar="FOLDER", help="run only the tests of this folder")
+    arguments = parser.parse_args()
+    ours, theirs = cost("HEAD", arguments.tests), cost(arguments.against, arguments.tests)
     for phase in ours:
         for clock, now, then in zip(("wall", "processor"), ours[phase], theirs[phase], strict=True):
             print(f"{phase}, {clock}: {now:.0f} s against {then:.0f} s, ratio {now / then:.2f}")

@@ -78,8 +78,13 @@ def test_a_copy_of_a_reference_system_runs_its_own_code(splitbrain, tmp_path):
     assert splitbrain(*run, *options, cwd=tmp_path).kinds >= {"LIN"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("system", registry.names("systems"))
+@pytest.mark.parametrize(
+    "system",
+    [
+        pytest.param(name, marks=pytest.mark.slow if name in ("kv", "raft") else pytest.mark.nightly)
+        for name in registry.names("systems")
+    ],
+)
 def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
     _, explore = copied(splitbrain, tmp_path, system)
     options = ["--runs", 3, "--seed", 0, "--jobs", 1]

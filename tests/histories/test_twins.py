@@ -33,25 +33,30 @@ ASKED = {
     2629: "a field of nodes that was taken for the value",
     2408: "two open fields, of which neither alone explains the violation",
 }
-SEEDS = [
-    (*range(16), *HARD),
-    pytest.param(range(16, 150), marks=pytest.mark.slow),
-    pytest.param(range(150, 3000), marks=[pytest.mark.nightly, pytest.mark.timeout(1800)]),
-]
+FEW, MORE = (*range(16), *HARD), range(16, 150)
 
 
-@pytest.mark.parametrize("seeds", SEEDS)
+def checked_fate(seed, folder):
+    """Return how a twin fares without options. Fail if it gets a wrong verdict, with or without them."""
+    twin = write_twin(seed, folder)
+    fate, said = judge(twin)
+    assert fate != "opposite", (seed, said)
+    assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
+    if fate == "unknown":
+        assert answered(twin).valid is twin.valid, (seed, said)
+    return fate
+
+
+@pytest.mark.parametrize("seeds", [FEW, pytest.param(MORE, marks=pytest.mark.slow)])
 def test_no_dialect_gets_the_opposite_verdict_and_true_answers_give_the_right_one(seeds, tmp_path):
-    fates = Counter()
-    for seed in seeds:
-        twin = write_twin(seed, tmp_path)
-        fate, said = judge(twin)
-        fates[fate] += 1
-        assert fate != "opposite", (seed, said)
-        assert splitbrain.check(twin.log, reading=twin.reading).valid is twin.valid, seed
-        if fate == "unknown":
-            assert answered(twin).valid is twin.valid, (seed, said)
+    fates = Counter(checked_fate(seed, tmp_path) for seed in seeds)
     assert fates["refused"] <= 0.05 * len(seeds)
+
+
+@pytest.mark.seeds(seconds=90, least=150)
+def test_nor_does_a_new_dialect(seeds, tmp_path):
+    fates = Counter(checked_fate(seed, tmp_path) for seed in seeds)
+    assert fates["refused"] <= 0.05 * seeds.count
 
 
 @pytest.mark.parametrize("seed", ASKED, ids=ASKED.values())
@@ -67,7 +72,8 @@ def test_the_answer_about_one_field_settles_no_other_field(tmp_path):
     assert fields == [{"paxido"}, {"pool"}, {"qiduqo"}]
 
 
-@pytest.mark.parametrize("seeds", SEEDS[:2])
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [FEW, MORE])
 def test_confirming_the_meaning_of_one_word_changes_nothing(seeds, tmp_path):
     confirmed = 0
     for twin in (write_twin(seed, tmp_path) for seed in seeds):
@@ -82,21 +88,32 @@ def test_confirming_the_meaning_of_one_word_changes_nothing(seeds, tmp_path):
     assert confirmed > len(seeds)
 
 
-@pytest.mark.parametrize("seeds", SEEDS)
+def check_shown_reading(seed, folder):
+    twin = write_twin(seed, folder)
+    text, error = shown_reading(twin.log, CheckOptions())
+    if error is None:
+        guessed = splitbrain.load_history(twin.log)
+        twin.reading.write_text(text)
+        unedited = splitbrain.load_history(twin.log, reading=twin.reading)
+        assert list(unedited) == list(guessed), seed
+        assert set(unedited.log.questions) == set(guessed.log.questions), seed
+        if guessed.log.questions:
+            verdict = splitbrain.check(twin.log, reading=twin.reading)
+            assert verdict.valid == splitbrain.check(twin.log).valid, seed
+        twin.reading.write_text(re.sub(r'(?m)^# (?=\[outcomes|(".*"|[\w-]+) = )', "", text))
+        stated = splitbrain.load_history(twin.log, reading=twin.reading)
+        assert list(stated) == list(guessed), seed
+        assert stated.log.questions == [], seed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [FEW, MORE])
 def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
     for seed in seeds:
-        twin = write_twin(seed, tmp_path)
-        text, error = shown_reading(twin.log, CheckOptions())
-        if error is None:
-            guessed = splitbrain.load_history(twin.log)
-            twin.reading.write_text(text)
-            unedited = splitbrain.load_history(twin.log, reading=twin.reading)
-            assert list(unedited) == list(guessed), seed
-            assert set(unedited.log.questions) == set(guessed.log.questions), seed
-            if guessed.log.questions:
-                verdict = splitbrain.check(twin.log, reading=twin.reading)
-                assert verdict.valid == splitbrain.check(twin.log).valid, seed
-            twin.reading.write_text(re.sub(r'(?m)^# (?=\[outcomes|(".*"|[\w-]+) = )', "", text))
-            stated = splitbrain.load_history(twin.log, reading=twin.reading)
-            assert list(stated) == list(guessed), seed
-            assert stated.log.questions == [], seed
+        check_shown_reading(seed, tmp_path)
+
+
+@pytest.mark.seeds(seconds=30)
+def test_so_does_that_of_a_new_dialect(seeds, tmp_path):
+    for seed in seeds:
+        check_shown_reading(seed, tmp_path)

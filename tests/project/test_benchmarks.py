@@ -24,7 +24,7 @@ AT_NIGHT = {
     "alarms": "kv --seeds 2 --runs 0 --jobs 1",
     "applications": "cost",
     "compare": "--rounds 1 --only queue",
-    "cost_of_tests": "--against HEAD",
+    "cost_of_tests": "--against HEAD --tests tests/support",
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
     "mutants": "fast --sample 2 --seed 1",
