@@ -1,8 +1,8 @@
 """python benchmarks/mutants.py [AREA...] [--sample N] [--seed S]: the mutants that the checkers' tests kill.
 
 The mutants are those of `splitbrain mutate`: a comparison is moved by one, a condition is taken to be true or
-false, or a reset is dropped. Each is put into effect in a process of its own, which runs the quick tests of
-its area with uncompiled kernels. No file is changed.
+false, or a reset is dropped. Each is put into effect in a process of its own, which runs those tests of its
+area that every push runs, with uncompiled kernels. No file is changed.
 
 A survivor is printed with its place. If it changes a verdict or a proof, find a small history that shows
 this, and add it to the area's `hard_cases.jsonl`. Many only change the speed, or nothing.
@@ -100,7 +100,7 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
             for stream in (sys.stdout, sys.stderr):
                 os.dup2(output.fileno(), stream.fileno())
             os.environ.pop("SPLITBRAIN_REQUIRE", None)  # some tests skip without compiled code
-            options = ["-x", "-p", "no:cacheprovider", "-m", "not slow and not nightly"]
+            options = ["-x", "-p", "no:cacheprovider", "-m", "every_push or not (slow or nightly)"]
             options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
             # Compiled code would run in place of the mutant.
             with uncompiled(), nullcontext() if mutant is None else mutant.applied():

@@ -80,6 +80,7 @@ def test_an_error_of_dask_while_disconnecting_costs_no_campaign(cluster, tmp_pat
     assert summarise(campaign, NOW.date())["runs"] == 2
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_not_there_is_a_mistake(tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("splitbrain.campaign.cluster.FIRST_WORKER_SECONDS", 1)

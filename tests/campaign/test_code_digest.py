@@ -1,8 +1,11 @@
 """Machines of one campaign must have the same code, whatever else ran on them."""
 
+import pytest
+
 from splitbrain.campaign.code import code_digest
 
 
+@pytest.mark.slow
 def test_the_digest_follows_the_source_and_not_what_pytest_has_cached(tmp_path):
     package = tmp_path / "mine"
     (package / "__pycache__").mkdir(parents=True)

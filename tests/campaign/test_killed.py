@@ -194,6 +194,8 @@ def test_a_campaign_that_is_stopped_while_it_shrinks_has_its_reports(tmp_path, m
     )
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_a_run_that_was_never_checked_is_not_pruned(tmp_path):
     words = ["run", "kv", "--on=sim", "--faults=none", "--time-limit=1", f"--store={tmp_path}"]
     for seed in "123":

@@ -28,6 +28,7 @@ def test_a_sane_system_passes(explore):
     assert ended.out.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_a_bug_is_detected_and_its_replay_file_detects_it_again(explore, splitbrain):
     ended = explore("kv", "--bug", "ack-before-sync", "--runs", 300, "--jobs", 1)
     assert ended.code == 1

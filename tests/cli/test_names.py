@@ -97,6 +97,7 @@ def test_the_first_violation_ends_the_runs_and_is_a_junit_failure(words):
     assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
 
 
+@pytest.mark.slow
 def test_a_run_checks_the_level_that_it_is_given_in_place_of_the_systems(capsys):
     assert (
         main(["run", *KV, "--workload=register", "--faults=none", "--consistency=sequential", "--json"]) == 0

@@ -50,6 +50,7 @@ def replay_file(tmp_path):
     return path
 
 
+@pytest.mark.slow
 def test_a_replay_file_detects_with_exit_code_1_and_the_recorded_trace(splitbrain, replay_file):
     ended = splitbrain("replay", replay_file)
     assert ended.code == 1

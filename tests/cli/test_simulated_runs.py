@@ -166,6 +166,7 @@ def test_fail_fast_leaves_a_healthy_simulated_run_as_it_is(shared_run, splitbrai
     assert ended.verdict["trace"] == shared_run(*planned, "--seed", 9).verdict["trace"]
 
 
+@pytest.mark.slow
 def test_a_size_that_a_bugs_plan_does_not_fit_is_refused_by_that_plans_name(splitbrain):
     ended = splitbrain("run", "quorum-kv", "--bug", "small-quorum", "--nodes", 3, "--on", "sim")
     assert ended.code == 64

@@ -57,6 +57,7 @@ def slots(plan):
     return joined
 
 
+@pytest.mark.slow
 @given(chosen_faults, st.integers(2, 9), st.integers(0, 10**6), st.floats(40, 300), st.floats(0.5, 5))
 @settings(max_examples=150, deadline=None)
 def test_every_plan_places_each_fault_twice_with_quiet_between_and_ends_in_time(

@@ -31,6 +31,7 @@ def excuse(code, since="1h"):
     return main(["findings", "excuse", str(code), "--since", since])
 
 
+@pytest.mark.slow
 def test_a_desk_without_the_store_marks_a_finding_for_all_of_its_checkout(finding, monkeypatch, tmp_path):
     Path(".git").mkdir()
     Path("src").mkdir()

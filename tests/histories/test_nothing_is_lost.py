@@ -153,6 +153,7 @@ def test_each_clients_list_counts_though_its_first_operation_has_another_field(c
     assert check(json.dumps({"a": [write], "b": [read]})).valid is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stale", [False, True])
 def test_thousands_of_ties_on_a_coarse_clock_are_broken(check, stale):
     random, operations, state = Random(1), [], {}

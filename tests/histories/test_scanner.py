@@ -163,6 +163,7 @@ def alike(rng, count):
     return lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("writer", ["json", "edn"])
 def test_more_layouts_than_are_kept_are_scanned(compare, writer):
     lines = alike(random.Random(1), 1500)

@@ -62,6 +62,8 @@ def as_an_earlier_release_wrote_it():
     (RUN / "run.json").write_text(json.dumps({**record, "digest": _digest(record)}))
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_checkout_is_taken_before_the_copy_and_judges_only_while_it_is_unchanged(shape, is_old):
     if is_old:
@@ -84,6 +86,7 @@ def test_a_file_that_only_has_the_same_name_is_no_working_copy(shape):
     assert folders() == [RUN.resolve() / "code"] * 2
 
 
+@pytest.mark.slow
 def test_what_is_shrunk_from_the_copy_still_finds_a_working_copy(shape):
     write_failure(read_replay(RUN / "replay.json").case, RUN / "small.json")
     assert "/code/" in read_replay(RUN / "small.json").case.system
@@ -119,6 +122,7 @@ def test_allowing_the_copy_allows_a_working_copy_only_while_it_is_the_same(shape
     assert main(["replay", str(RUN), "--allow", str(RUN / "code")]) == 64
 
 
+@pytest.mark.slow
 def test_the_report_of_a_moved_run_names_its_system_and_says_nothing_of_servers(shape, tmp_path):
     (RUN / "secret.json").symlink_to(tmp_path / "Downloads/run/run.json")
     assert main(["report", str(RUN), "--issue", "issue"]) == 0

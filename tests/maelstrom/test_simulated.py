@@ -65,6 +65,7 @@ async def through_a_thread():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "loop",
     [

@@ -72,6 +72,7 @@ def test_a_store_with_a_failure_is_read(without_unix, tmp_path, like):
     without_unix(1, "explain", "store/kv/latest/replay.json", like=like)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("like", "words"),
     [

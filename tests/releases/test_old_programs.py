@@ -53,6 +53,8 @@ def test_a_name_that_never_was_is_not_forwarded():
         from splitbrain.plan import Nothing  # noqa: F401
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_a_subclass_of_our_system_that_names_another_node_tests_that_node():
     class Forgetful(KvNode):
         def surviving(self, event):
@@ -67,6 +69,8 @@ def test_a_subclass_of_our_system_that_names_another_node_tests_that_node():
         simulate(Mine, seeds=30, faults=["kill"], shrink_seconds=0, check_determinism=False)
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_an_old_node_gets_back_the_values_that_it_wrote():
     seen = []
     with pytest.warns(OldFormWarning) as warned:  # the name Node warns too, if this is its first use

@@ -43,6 +43,8 @@ def edit(path, **fields):
     path.write_text(json.dumps({**json.loads(path.read_text()), **fields}))
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_run_is_listed_with_the_verdict_that_it_ended_with(release, tmp_path, command):
     store = unpacked(release, tmp_path) / "store"
@@ -87,6 +89,8 @@ def test_each_replay_file_reproduces_its_failure(release, tmp_path):
     assert {name: code for name, code in codes.items() if code != 1} == expected
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_plan_of_raft_and_kv_can_be_carried_out(release, tmp_path):
     samples = unpacked(release, tmp_path)
@@ -203,6 +207,8 @@ def test_the_record_of_a_killed_run_against_a_running_system_is_read(tmp_path, c
     ) * 3
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_the_corpus_of_a_guided_campaign_opens_and_is_left_as_it_is(tmp_path, command):
     samples = unpacked("5575604", tmp_path)
     (corpus,) = samples.glob("guided/campaigns/corpus/*.json")

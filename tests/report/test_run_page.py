@@ -25,6 +25,7 @@ def run(kept, tmp_path):
     return shutil.copytree(kept, tmp_path / "run")
 
 
+@pytest.mark.slow
 def test_a_report_names_the_verdict_the_gates_and_the_command_that_repeats_the_run(run, capsys):
     assert main(["report", str(run), "--json"]) == 0
     told = json.loads(capsys.readouterr().out)
@@ -84,6 +85,7 @@ def test_the_timeline_of_an_invalid_run_comes_before_its_sanity_checks(run, tmp_
     assert not timeline_is_first(run)
 
 
+@pytest.mark.slow
 def test_a_crash_is_told_with_its_time_and_fault_and_when_service_stopped(tmp_path, capsys):
     seeded = ("run", "kv", "--on", "sim", "--bug", "dies-of-garbage", "--seed", "1", "--rate", "20")
     assert main([*seeded, "--time-limit", "6", "--store", str(tmp_path)]) == 1

@@ -31,6 +31,7 @@ def test_only_nodes_that_report_their_effects_get_dense_cases(paxos):
     assert not has_dense_cases(open_space(RunOptions(f"{TOY}:Toy", on="local")))
 
 
+@pytest.mark.slow
 def test_every_dense_case_can_be_run_on_processes(paxos, dense):
     for case in dense:
         spec = prepare(replace(case.options(paxos), faults=())).spec
@@ -43,6 +44,7 @@ def test_dense_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
     assert max(each.parameters.get("lateness", 0) for each in faults) > 1
 
 
+@pytest.mark.slow
 def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixed():
     def keys(*fixed):
         space = open_space(RunOptions("kv", on="local", workload_options=fixed))

@@ -48,6 +48,7 @@ def test_every_case_and_every_mutant_can_be_run(system):
             assert prepare_again(structs.replace(spec, plan=case.plan(space))).spec.faults
 
 
+@pytest.mark.slow
 @pytest.mark.needs("iptables")
 def test_sixty_cases_try_each_choice(etcd):
     made = cases(etcd, 60)

@@ -102,6 +102,7 @@ def test_a_restart_is_done_only_after_its_hook(app):
     assert app.call("db", "read", "unsealed").value == 1
 
 
+@pytest.mark.slow
 @pytest.mark.cluster
 def test_a_command_that_fails_says_why(app):
     done = app.attempt(RunCommand("db", "hide-log-1", "hide-log", "end"))

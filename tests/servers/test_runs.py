@@ -57,6 +57,8 @@ def assert_checks_passed(verdict):
     assert [each["valid"] for each in verdict["checks"]] == ([True] if is_blind else [True, True])
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_an_asyncio_client_on_loopback_gets_a_verdict_and_the_report_has_the_log(tmp_path):
     kill = plan(tmp_path, {"fault": "kill", "at": 0.5, "for": 0.2}, duration=2.0, recovery=0.5)
     options = ("--on", "local", "--plan", kill, "--rate", 60, "--concurrency", 4, "--json")

@@ -42,6 +42,7 @@ def test_an_adversary_is_an_excuse_for_not_serving():
     assert not any(map(is_quick, cases))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "actions"),
     [

@@ -24,6 +24,7 @@ def taken(outcome):
     return [each for each in outcome.trace.entries if each.kind in STEPS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("continuation", KINDS)
 def test_a_future_is_the_same_run_up_to_its_moment_and_another_one_after_it(continuation):
     resolved = resolve(STALE_READ)
@@ -72,6 +73,7 @@ def test_a_danger_that_passes_decides_nothing():
     assert never_falling(passing) == [0, 1 / 3, 1 / 3, 1 / 3, 1, 1]
 
 
+@pytest.mark.slow
 def test_the_power_cut_that_loses_a_write_is_named_first():
     cause = find_cause(LOST_WRITE, seconds=300, jobs=1)
     first = decisions(cause)[0]

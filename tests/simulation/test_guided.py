@@ -49,6 +49,7 @@ def test_a_search_finds_a_bug_and_keeps_its_case(search):
     assert campaign.coverage.runs > 0
 
 
+@pytest.mark.slow
 def test_a_search_ends_after_the_runs_that_it_was_given():
     campaign, failing = explore(search_task("kv", (), Limits(), sample=0), first=7, seeds=12)
     assert (campaign.first, campaign.runs) == (7, 12)

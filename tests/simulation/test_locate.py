@@ -63,6 +63,7 @@ def test_a_note_that_waited_for_the_disk_is_traced_to_the_line_that_made_it():
         assert "self.note(" in source(each.origin)
 
 
+@pytest.mark.slow
 def test_a_crash_is_traced_to_the_line_that_raised():
     located = locate(replay("kv-dies-of-garbage").case)
     [crash] = deciding(located)

@@ -73,6 +73,7 @@ def test_effects_that_came_or_went_since_are_told(stale):
     assert "What nodes did only in this run: send vote." in remarks
 
 
+@pytest.mark.slow
 def test_a_deviation_from_a_message_that_the_code_does_not_have_is_refused(stale):
     override = Override(Address("n1", "n2", "scribble", 0), None)
     stranger = replace(stale, case=replace(STALE_READ, overrides=(override,)))
@@ -80,6 +81,7 @@ def test_a_deviation_from_a_message_that_the_code_does_not_have_is_refused(stale
         repeat(stranger)
 
 
+@pytest.mark.slow
 def test_a_deviation_from_a_message_that_just_did_not_occur_is_a_remark(stale):
     override = Override(Address("n1", "n2", "install_snapshot", 0), None)
     repetition = repeat(replace(stale, case=replace(STALE_READ, overrides=(override,))))

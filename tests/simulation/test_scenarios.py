@@ -53,6 +53,7 @@ def test_scenarios_keep_to_the_faults_that_the_user_named(faults):
     assert {each.fault for case in cases for each in case.plan.faults} == set(faults)
 
 
+@pytest.mark.slow
 def test_without_a_way_to_take_a_node_out_there_is_no_scenario():
     assert not list(scenarios(space_of("raft", faults=("lossy",))))
 

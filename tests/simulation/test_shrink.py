@@ -140,6 +140,7 @@ def test_of_a_schedule_the_deviation_that_matters_is_left():
     assert kinds_of(case) == ("LIN",)
 
 
+@pytest.mark.slow
 def test_a_drawn_schedule_that_matters_is_spelled_out():
     """The disk is slow by chance alone: what is left of that is one deviation, or a simpler way to lose."""
     case = replace(LATE_SYNC, overrides=(), environment=Environment(disk=Disk(sync=150_000_000, spread=1)))
@@ -234,6 +235,7 @@ def test_a_kind_that_the_run_does_not_show_is_refused():
         shrink(LOST_WRITE, "ES")
 
 
+@pytest.mark.slow
 def test_the_kind_asked_for_is_the_one_that_stays():
     everyone = PlannedFault("all-1", "kill", 0.1, at=0.5, target="all")
     case = replace(

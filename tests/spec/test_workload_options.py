@@ -68,6 +68,7 @@ def test_a_subclass_of_a_workload_has_the_first_mix_until_it_is_given_another():
         assert spec_of("mix=2", workload="mine").mix.version == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "says"),
     [

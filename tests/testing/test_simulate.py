@@ -51,6 +51,8 @@ def test_a_sound_system_passes_and_what_was_done_is_counted(stores):
     assert str(result).startswith("No violation in 12 runs: ")
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_a_broken_promise_fails_with_the_story_and_the_place_of_the_replay_file(failure):
     assert failure.kinds == ("LIN",)
     assert failure.narrative.partition("What happened")[0] in str(failure)
@@ -136,6 +138,7 @@ def test_a_node_that_is_not_deterministic_is_told_with_the_first_step_that_diffe
     assert hint in str(caught.value)
 
 
+@pytest.mark.slow
 def test_unseeded_randomness_is_noticed_in_a_class_that_no_other_process_can_load(stores):
     class Local(stores.Random):
         pass
@@ -188,6 +191,7 @@ def test_state_outside_the_node_is_named_with_its_line(stores):
         simulate(stores.Shared, nodes=1, seeds=20, workload="register")
 
 
+@pytest.mark.slow
 def test_it_is_named_too_in_a_class_that_no_other_process_can_load(stores):
     class Local(stores.Shared):
         pass
@@ -196,6 +200,7 @@ def test_it_is_named_too_in_a_class_that_no_other_process_can_load(stores):
         simulate(Local, nodes=1, seeds=20, workload="register")
 
 
+@pytest.mark.slow
 def test_a_node_that_never_answers_is_detected_of_silence(stores, tmp_path):
     with pytest.raises(ViolationFound, match="LIVE"):
         simulate(
@@ -203,6 +208,8 @@ def test_a_node_that_never_answers_is_detected_of_silence(stores, tmp_path):
         )
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_runs_in_which_nothing_ever_succeeds_prove_nothing(stores, monkeypatch):
     # As if each run were too rough for a silence to be the node's own fault.
     monkeypatch.setattr("splitbrain.simulation.simulate.is_quick", lambda _: False)
@@ -211,11 +218,14 @@ def test_runs_in_which_nothing_ever_succeeds_prove_nothing(stores, monkeypatch):
         simulate(stores.Mute, nodes=1, seeds=3, check_determinism=False)
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 def test_runs_in_which_no_read_ever_succeeds_prove_nothing(stores):
     with pytest.raises(Inconclusive, match="read succeeded in"):
         simulate(stores.Unreadable, nodes=1, seeds=5, workload="register", check_determinism=False)
 
 
+@pytest.mark.slow
 def test_settings_of_the_test_win_over_those_of_the_system(stores):
     seen = set()
 

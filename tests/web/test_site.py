@@ -84,6 +84,7 @@ def test_every_link_leads_to_a_page_that_counts_as_many_runs_as_it_said(site):
     assert any(each.startswith("/compare?") for each in seen)
 
 
+@pytest.mark.slow
 def test_the_first_page_leads_to_what_was_found_and_to_the_command_that_shows_it(site):
     (address,) = {each for each in links(site.page("/").text) if each.startswith("/finding/")}
     page = site.page(address).text

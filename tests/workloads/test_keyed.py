@@ -62,6 +62,7 @@ def written(operation):
     return operation.value if operation.f in {"write", "put", "append"} else None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_no_value_is_written_twice_in_a_whole_run(workload):
     values = [value for each in invoked(usual_run(type(workload))) if (value := written(each)) is not None]
@@ -147,6 +148,7 @@ def test_a_value_that_no_correct_store_would_show_does_not_stop_the_workload():
     assert len(invoked(run(KvWorkload(), 1000, responder=garbage))) == 1000
 
 
+@pytest.mark.slow
 def test_the_values_of_a_kv_key_stay_short():
     store = Store()
     run(KvWorkload(), responder=store)

@@ -145,6 +145,7 @@ def test_the_lease_workload_exposes_each_bug_and_no_other(bug, verdict):
     assert {judged(LeaseWorkload(), Leases, Expiring(bug), seed) for seed in range(2)} == {verdict}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("concurrency", [1, 2, 3, 20])
 def test_any_number_of_clients_will_do(concurrency):
     assert judged(WatchWorkload(), Watches, Revisions(None), 0, concurrency) is True

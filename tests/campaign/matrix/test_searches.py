@@ -29,6 +29,7 @@ def test_a_system_that_is_stuck_is_stopped_and_said_to_be(tmp_path, monkeypatch)
     assert "did not end within 6 s" in found.error
 
 
+@pytest.mark.slow
 def test_a_system_that_can_t_be_loaded_is_an_error_with_a_sentence(tmp_path):
     assert "no class 'Missing'" in searched("Missing", tmp_path).error
 

@@ -181,6 +181,7 @@ def parsed(word):
     return json.loads(word) if word and re.fullmatch(SHAPES["VALUE"], word) else word
 
 
+@pytest.mark.slow
 @pytest.mark.seeds(fixed=300, seconds=45, least=1_500)
 def test_each_fact_of_an_explanation_is_true_of_the_whole_history(seeds):
     met, false = Counter(), {}

@@ -185,6 +185,7 @@ def sentences_about(lines, model):
             yield from (violation.summary, *violation.evidence["explanation"])
 
 
+@pytest.mark.slow
 @pytest.mark.seeds(fixed=400, seconds=45, least=2_000)
 def test_each_fact_about_transactions_is_true_of_the_whole_history(seeds):
     met, false = Counter(), {}

@@ -77,6 +77,8 @@ class Story:
         }[name]
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
 @pytest.mark.parametrize("name", PROPERTIES)
 def test_each_verdict_is_what_really_happened(name):
     promise, verdicts = registry.find("promises", name).make(), set()

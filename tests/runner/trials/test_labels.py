@@ -91,6 +91,7 @@ def test_a_stream_that_comes_byte_by_byte_has_the_same_labels(name):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 @given(st.lists(st.tuples(st.integers(0, 300), st.integers(0, 4), st.binary(max_size=8))), st.integers(1, 90))
 def test_a_damaged_stream_raises_nothing_and_gives_only_printable_labels(name, edits, piece):

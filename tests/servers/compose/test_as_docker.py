@@ -136,6 +136,7 @@ def test_init_suggests_the_suite_that_it_finds_and_its_starters_are_no_pass(busy
     assert (done.returncode, "still the starter" in done.stderr) == (64, True)
 
 
+@pytest.mark.slow
 def test_a_refusal_names_the_way_out_and_what_differs_is_remarked(compose, tmp_path, capsys):
     text = """services:
   app: {image: x, volumes: ["data:/data"], deploy: {restart_policy: {delay: 1s}}, depends_on: [proxy]}

@@ -61,6 +61,7 @@ def test_all_that_a_run_cannot_give_is_refused_at_once(compose, tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_init_writes_test_commands_that_compose_accepts(compose, tmp_path):
     (tmp_path / "compose.yaml").write_text("services: {db: {image: a}, api: {image: b, depends_on: [db]}}")
     assert "run compose.yaml,compose.splitbrain.yaml" in splitbrain("init", folder=tmp_path).stdout

@@ -99,6 +99,7 @@ def test_a_bad_command_is_logged_and_does_no_harm(start):
     assert node.log.count("control line ignored") == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "sentence"),
     [

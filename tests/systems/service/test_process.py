@@ -136,6 +136,7 @@ print(count, flush=True)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "counts"),
     [
