@@ -382,7 +382,8 @@ _READERS = {
     "dbcop": "sessions:read_dbcop",
 }
 
-NAMED_PROCESS = re.compile(rb'"process"\s*:\s*"(?!nemesis")')
+NAMED_PROCESS = re.compile(rb'"process"\s*:\s*"(?!nemesis")[^"]*"')
+"""A client with a name. The name has to be whole, since a file's head may end in the middle of "nemesis"."""
 CONDITION = re.compile(rb'(?i)[":]if[-_]?(absent|not[-_]?exists|missing)\??"?\s*:?\s*true')
 """A flag that makes a write conditional. The native readers look at no further fields of an invocation."""
 BLANK = rb"[\s,]*"

@@ -212,6 +212,12 @@ def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(com
     assert seeds.count // 20 < scanned < seeds.count // 2
 
 
+def test_a_nemesis_at_the_end_of_the_first_block_is_not_taken_for_a_named_client(compare):
+    for padding in range(420, 460):
+        lines = [{**WRITE, "value": "x" * padding}, {"process": "nemesis", "type": "info", "f": "kill"}]
+        assert compare(WRITERS["json"](lines)) is not None
+
+
 WRITE = {"process": 0, "type": "invoke", "f": "write", "value": 1}
 APPEND = {"process": 0, "type": "invoke", "f": "txn", "value": [["append", "x", 1], ["r", "x", None]]}
 OTHERS = {
