@@ -43,13 +43,14 @@ class Op(NamedTuple):
 
 
 def draw(random):
-    """Return a few clients' operations on a coarse clock. At least one write and one read complete."""
+    """Return a few clients' operations on a coarse clock. A write and a read of one key complete."""
     operations, written = [], {0: [None], 1: [None]}
     for client in range(random.randint(2, 3)):
         time = random.randint(0, 2)
         for place in range(random.randint(1, 3)):
             key, end = int(random.random() < 0.3), time + random.choice([0, 1, 1, 2]) + (place == 0)
             first = place == 0 and client < 2
+            key = 0 if first else key
             writes = client == 0 if first else random.random() < 0.5
             crashed = writes and not first and random.random() < 0.15
             value = len(operations) + 100 if writes else None

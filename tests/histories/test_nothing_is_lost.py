@@ -24,7 +24,7 @@ def check(tmp_path):
     return run
 
 
-@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 400), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [range(40), range(40, 400)])
 @pytest.mark.parametrize("name", FORMATS)
 @pytest.mark.slow
 def test_a_rewritten_history_gets_the_verdict_of_brute_force(name, seeds, tmp_path):

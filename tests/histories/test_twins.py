@@ -31,6 +31,7 @@ ASKED = {
     465: "two open fields",
     492: "a count that could be an outcome",
     2629: "a field of nodes that was taken for the value",
+    177538839: "an answer that shows that the expected value of a cas is missing",
     2408: "two open fields, of which neither alone explains the violation",
 }
 FEW, MORE = (*range(16), *HARD), range(16, 150)

@@ -327,13 +327,32 @@ def questions_in(reason):
 
 
 def answered(twin):
-    """Return the verdict after the true answers. One about a field may lead to a question about its words."""
-    reasons = []
+    """Return the verdict after the true answers.
+
+    An answer about a field may lead to a question about its words, or show that another field is missing.
+    """
+    reasons, missing = [], {}
     verdict = splitbrain.check(twin.log)
     while verdict.valid == "unknown" and len(reasons) < 2:
         reasons.append(verdict.reason)
-        verdict = splitbrain.check(twin.log, **true_answers(twin, *reasons))
+        options = true_answers(twin, *reasons)
+        try:
+            verdict = splitbrain.check(twin.log, **options | {"map": options["map"] | missing})
+        except splitbrain.HistoryError as error:
+            missing = _missing_fields(twin, str(error))
+            verdict = splitbrain.check(twin.log, **options | {"map": options["map"] | missing})
     return verdict
+
+
+def _missing_fields(twin, refusal):
+    """Return the true field for each role that a refusal asks for."""
+    reading = tomlkit.loads(twin.reading.read_text())
+    return {
+        role: field
+        for role in re.findall(r"use --map (\w+)=FIELD", refusal)
+        for field in reading["fields"]
+        if _is_true(reading, "--map", f"{role}={field.rpartition('.')[2]}")
+    }
 
 
 def true_answers(twin, *reasons):
