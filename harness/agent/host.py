@@ -4,7 +4,7 @@
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
-    {"open": ...}                              -> {"deploying": {}}, and then as for any supervisor
+    {"open": ...}                              -> {"deploying": {}}, as for any supervisor, {"deployed": {}}
 
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
 it expires, the guard kills all processes, undoes every fault and removes every file of the run
@@ -75,6 +75,7 @@ class HostAgent(Supervisor):
             self.pipe.write({"deploying": {}})
             super()._command(message)
             self._guard.renew()
+            self.pipe.write({"deployed": {}})
         else:
             self._in_order = self._in_order or "close" in message
             super()._command(message)

@@ -66,6 +66,8 @@ class Hosts(Placement):
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         self._deploying: set[str] = set()
+        self._lease_began: dict[str, int] = {}
+        """By host, when its agent last said that it had renewed its lease."""
         self._renewed = self._last_file = 0
         self._last_stall = (0, 0)
         """When the renewals were last held up for too long, and for how long."""
@@ -163,10 +165,13 @@ class Hosts(Placement):
                 self._ports.update(what)
             case "deploying":
                 self._deploying.add(host)
-            case "alive":
+            case "deployed":
                 self._deploying.discard(host)
+                self._lease_began[host] = self.cluster.clock()
+            case "alive":
                 answer = read_answer(**what, received=self.cluster.clock(), wall_now=time.time_ns())
                 self._answers[host].append(answer)
+                self._lease_began[host] = answer.received
             case "measured":
                 self._measured(host, Load(*what["load"]), self.cluster.clock() - what["sent"])
             case "file":
@@ -221,9 +226,8 @@ class Hosts(Placement):
         """Check for agents that timed out, or exited before the nodes were up."""
         now = self.cluster.clock()
         for name in tuple(self.agents):
-            answers = self._answers[name]
             timeout = stretched(HOST_TIMEOUT_NS) * (LEASES_TO_DEPLOY if name in self._deploying else 1)
-            if answers and now - answers[-1].received > timeout:
+            if now - self._lease_began.get(name, now) > timeout:
                 self._remotes[name].failure = no_response("agent", timeout / SECOND)
                 self._remotes[name].close()
                 self._ended(name, f"it did not respond for {timeout / SECOND:.0f} s")
