@@ -181,7 +181,7 @@ def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) 
         return []
     return [
         *losses_in_words(groups),
-        ("It is not known yet whether that lost data caused the violation. `splitbrain shrink` finds out."),
+        "It is not known yet whether that lost data caused the violation. To find out, shrink this run.",
     ]
 
 
