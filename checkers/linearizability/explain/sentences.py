@@ -119,7 +119,8 @@ class Explanation:
             return f"{core[0]} had returned before {core[1]}, {first}{self._since()}, was invoked"
         if refutation.rule == "two-cas":
             value = self._value(self._needs(refutation.core[-1]))
-            return f"{core[-2]} and {core[-1]} both replaced {value}, which was stored only once"
+            once = f"which was stored only once{self._by_then(refutation.core[-2:])}"
+            return f"{core[-2]} and {core[-1]} both replaced {value}, {once}"
         if refutation.rule == "cas-cycle" and len(core) == 1:
             value = self._value(self._needs(refutation.core[0]))
             return f"{core[0]} found {value}, which no other operation had written{self._since()} by then"
@@ -223,6 +224,10 @@ class Explanation:
     def _is_written_later(self, call: int) -> bool:
         return self.names.is_written_later(call, self.kinds.values[self._needs(call)])
 
+    def _by_then(self, calls: Sequence[int]) -> str:
+        """Return the words that limit a claim about writers, if the calls' value is written after them."""
+        return " by then" * self._is_written_later(max(calls, key=self.calls.returns.__getitem__))
+
     def _never_written(self) -> list[str]:
         (call,) = self._refutation.core
         if self.start is None and self._is_written_later(call):
@@ -254,7 +259,7 @@ class Explanation:
     def _two_cas(self) -> list[str]:
         *writer, one, other = self._refutation.core
         value = self._value(self._needs(one))
-        writes = f"writes {value}{self._since()}"
+        writes = f"writes {value}{self._since() or self._by_then([one, other])}"
         no_writer = f"{self._origin()}, and no operation {writes}"
         source = f"Only {self.name(writer[0])} {writes}" if writer else sentence(no_writer)
         return [

@@ -181,24 +181,33 @@ def parsed(word):
     return json.loads(word) if word and re.fullmatch(SHAPES["VALUE"], word) else word
 
 
+def facts_about(name, seed):
+    """Yield each fact in the explanation of a drawn history: its function, its sentence, and its truth."""
+    data_type = TYPES[name]
+    history = build_history(lines_of(data_type, drawn(f"{name} {seed}"), reuse=False), keyed="no")
+    for violation in check_linearizable(history, MODELS[data_type.model], keyed="no").violations:
+        file = File(history, violation.evidence)
+        for sentence in (violation.summary, *violation.evidence["explanation"]):
+            for pattern, holds in FACTS.items():
+                if found := re.search(pattern, sentence):
+                    yield holds, sentence, holds(file, *map(parsed, found.groups()))
+
+
+def test_a_value_that_is_stored_again_later_was_stored_only_once_by_then():
+    facts = {holds: is_true for holds, _, is_true in facts_about("cas-register", 177539843)}
+    assert facts[was_stored_once]
+    assert all(facts.values())
+
+
 @pytest.mark.slow
 @pytest.mark.seeds(fixed=300, seconds=45, least=1_500)
 def test_each_fact_of_an_explanation_is_true_of_the_whole_history(seeds):
     met, false = Counter(), {}
     for seed in seeds:
         for name in NAMES:
-            data_type = TYPES[name]
-            lines = lines_of(data_type, drawn(f"{name} {seed}"), reuse=False)
-            history = build_history(lines, keyed="no")
-            for violation in check_linearizable(history, MODELS[data_type.model], keyed="no").violations:
-                file = File(history, violation.evidence)
-                for sentence in (violation.summary, *violation.evidence["explanation"]):
-                    for pattern, holds in FACTS.items():
-                        if found := re.search(pattern, sentence):
-                            met[holds] += 1
-                            if not holds(file, *map(parsed, found.groups())):
-                                false.setdefault(
-                                    holds.__name__, f"{holds.__name__}, {name}, seed {seed}: {sentence}"
-                                )
+            for holds, sentence, is_true in facts_about(name, seed):
+                met[holds] += 1
+                if not is_true:
+                    false.setdefault(holds.__name__, f"{holds.__name__}, {name}, seed {seed}: {sentence}")
     assert not false, "\n".join(false.values())
     assert {holds.__name__ for holds in FACTS.values() if not met[holds]} == set()
