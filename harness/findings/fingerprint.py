@@ -77,16 +77,23 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
     if needs is not None:
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
         name += f"{UNDER}{faults}" if needs else "-no-faults"
-    return Fingerprint(current_id(name), kind, grouped_shape(kind, signature["shape"]), sentence)
+    return Fingerprint(current_id(name), kind, grouped_shape(violation), sentence)
 
 
-def grouped_shape(kind: str, shape: str) -> str:
-    """Return the shape by which a signature is grouped. Whether a stale read finds nothing is chance."""
-    return (
-        shape.removesuffix(" nothing")
-        if kind == "LIN" and shape in ("read nothing", "get nothing")
-        else shape
-    )
+def grouped_shape(violation: Mapping[str, Any]) -> str:
+    """Return the shape by which a violation with a signature is grouped.
+
+    Whether a stale read finds nothing is chance. A read of a value that nobody wrote is another bug, and its
+    witness is that read alone.
+    """
+    evidence = violation["evidence"]
+    shape: str = evidence[SIGNATURE]["shape"]
+    if violation["kind"] != "LIN" or shape not in ("read", "get", "read nothing", "get nothing"):
+        return shape
+    if shape.endswith(" nothing"):
+        return shape.removesuffix(" nothing")
+    is_alone = len(evidence.get("operations", ())) == 1 and evidence.get("start") is None
+    return f"{shape} unwritten" if is_alone else shape
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
@@ -107,7 +114,7 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
 def blamed_in(shape: str) -> str:
     """Return what the operation did that a witness of this shape blames: `get nothing`, or `read`."""
     words = shape.split()
-    if words[1:2] in (["nothing"], ["applied"], ["refused"]):
+    if words[1:2] in (["nothing"], ["unwritten"], ["applied"], ["refused"]):
         return " ".join(words[:2])
     return " ".join(words[:1])
 

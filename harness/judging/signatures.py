@@ -44,14 +44,13 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
     """Return the shape of a violation that is new, but stands behind one with a known shape."""
     first = nearest(violations)
-    signatures = [other["evidence"].get(SIGNATURE) for other in violations if other["kind"] == first["kind"]]
-    shapes = [signature["shape"] for signature in signatures if signature]
-    if not shapes or grouped_shape(first["kind"], shapes[0]) not in known:
+    alike = [each for each in violations if each["kind"] == first["kind"] and each["evidence"].get(SIGNATURE)]
+    if not alike or grouped_shape(alike[0]) not in known:
         return None
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
     blamed = {"", *map(blamed_in, known)}
-    new = (shape for shape in shapes if blamed_in(grouped_shape(first["kind"], shape)) not in blamed)
-    return min(new, key=len, default=None)
+    new = (each for each in alike if blamed_in(grouped_shape(each)) not in blamed)
+    return min((each["evidence"][SIGNATURE]["shape"] for each in new), key=len, default=None)
 
 
 def signed(

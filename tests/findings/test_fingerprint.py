@@ -94,6 +94,15 @@ def test_how_many_more_notes_of_a_kind_are_cited_makes_no_other_finding():
     assert citing(1) != citing(2) == citing(13)
 
 
+def test_a_read_of_a_value_that_nobody_wrote_is_not_taken_for_a_stale_read():
+    stale = deepcopy(STALE_READ)
+    stale["evidence"]["signature"] = {"shape": "read nothing", "seen": 1}
+    read = {"position": 7, "f": "read", "result": -1}
+    evidence = {"operations": [read], "stuck": 7, "signature": {"shape": "read", "seen": 2}}
+    found = fingerprints("trio", [stale, {"kind": "LIN", "evidence": evidence}])
+    assert [each.shape for each in found] == ["read", "read unwritten"]
+
+
 def test_a_stale_read_is_one_finding_whether_it_found_something_and_both_old_ids_lead_there():
     violations = [deepcopy(STALE_READ) for _ in range(2)]
     for violation, shape in zip(violations, ("read nothing", "read"), strict=True):
