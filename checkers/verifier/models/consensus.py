@@ -14,11 +14,16 @@ from .steps import ILLEGAL, UNKNOWN, DataType, ModelRequest, Rule, Transition, i
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
+_NO_DECISION = ("no decision",)
+"""What a proposal found if it returned null. Nobody can propose that, so the step is never legal."""
+
 
 def _consensus(request: ModelRequest) -> tuple[Transition, ...]:
-    if request.value is None or (request.known and request.result is None):
-        raise malformed(request, "must propose a value and return one")
-    decided = identity(request.result) if request.known else None
+    if request.value is None:
+        raise malformed(request, "must propose a value")
+    decided = None
+    if request.known:
+        decided = _NO_DECISION if request.result is None else identity(request.result)
     return (Transition("propose", found=decided, left=identity(request.value)),)
 
 

@@ -510,6 +510,10 @@ class Log(DataType):
             return [(offset, True) for offset in (0, 1, 2)]
         return [(told, True) for told in ([[0, 1]], [[0, 1], [2, 2]], [[1, 2], [0, 1]], [[0, 2]])]
 
+    def matches(self, told, outcome):
+        """A poll that found nothing returns null or []."""
+        return super().matches(told, outcome) or (told is None and outcome.result == [])
+
 
 class Transactions(DataType):
     initial = ()

@@ -12,7 +12,7 @@ import hypothesis
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from sequential_types import TYPES
+from sequential_types import TYPES, text
 from small_histories import calls_of, events, linearizable, lines_of
 
 from splitbrain.checkers.linearizability.check import UNSET, check_linearizable
@@ -115,8 +115,8 @@ def drawn(history, model, result):
     }
     json.dumps(verdict, allow_nan=False)
     paragraph(verdict)
-    for text in (render_verdict(verdict), render_explanation(verdict, history, result.certificate)):
-        assert all(each.isprintable() for each in text.split("\n"))
+    for printed in (render_verdict(verdict), render_explanation(verdict, history, result.certificate)):
+        assert all(each.isprintable() for each in printed.split("\n"))
     render_dot(verdict)
     page = render_page(verdict, history, result.certificate)
     assert page.count("<script") == page.count("</script")
@@ -169,6 +169,13 @@ def strange_histories(model, amount):
     hold()
 
 
+@pytest.mark.parametrize("nil_reads", ["exact", "any"])
+def test_a_proposal_that_returns_null_is_refuted_with_a_proof(nil_reads):
+    asked = {"process": 0, "type": "invoke", "f": "propose", "value": 1}
+    history = build_history([asked, {**asked, "type": "ok", "value": None}])
+    assert decided(history, MODELS["consensus"], nil_reads=nil_reads) is False
+
+
 def changed(lines, changes):
     """Return the lines with a few values, types or marks changed."""
     lines = [dict(line) for line in lines]
@@ -215,13 +222,16 @@ def known(data_type, call):
     """Tell whether the oracle knows such a call, as it was asked and by what it was told."""
     if not any(call.f == f and alike(call.value, value) for f, value in data_type.operations):
         return False
-    if not call.known or json.dumps(call.result) == json.dumps(call.value):
+    claims = [(text(told), applied) for told, applied in data_type.lies(call.f, call.value)]
+    if not call.known or (text(call.result), call.applied) in claims:
         return True
+    if not call.applied or data_type.model == "etcd":
+        return False
     if call.f == "acquire":
         return data_type.model == "fenced-lock" and call.result in range(4)
     if "bank" in data_type.model:
-        balances = call.result
-        return call.f == "read" and set(balances) == set("ab") and all(abs(balances[n]) < 5 for n in "ab")
+        balances = call.result if call.f == "read" and isinstance(call.result, dict) else {}
+        return set(balances) == set("ab") and all(abs(balances[n]) < 5 for n in "ab")
     return call.f in OBSERVING or (data_type.model == "set" and call.f in ("add", "remove"))
 
 
