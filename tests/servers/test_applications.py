@@ -117,7 +117,7 @@ def test_the_lost_reply_to_a_commit_breaks_only_the_broken_transfer_service(name
     options = ("--setting", f"broken={json.dumps(broken)}", "--plan", plan(tmp_path, commit, duration=3))
     verdict = verdict_of(tmp_path, TRANSFERS, *options)
     assert kinds(verdict) == ({"LIN"} if broken else set())
-    [remark] = [remark for remark in verdict["remarks"] if remark.startswith("Connections were struck")]
+    [remark] = [remark for remark in verdict["remarks"] if remark.startswith("Faults broke a connection")]
     assert not broken or "on port 5432, after a request of 12 bytes" in remark
 
 
