@@ -66,7 +66,18 @@ AREAS = {
         ("linearizability/search/test_hard_cases.py", "linearizability/search", "differential"),
     ),
     "isolation": Area("isolation", ("isolation/test_hard_cases.py", "isolation")),
-    "verifier": Area("verifier", ("verifier/test_relaxation_conditions.py", "verifier", "isolation")),
+    "verifier": Area(
+        "verifier",
+        (
+            "verifier/test_relaxation_conditions.py",
+            "verifier",
+            # The tests of each checker also have the verifier confirm its certificates.
+            "protocols",
+            "oracles",
+            "differential/test_windows.py",
+            "isolation",
+        ),
+    ),
 }
 
 
