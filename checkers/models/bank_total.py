@@ -46,6 +46,11 @@ class BankTotal(Model):
         """A completed read is not an observer, since it may be the first to fix the total."""
         return call.f == "transfer" or not call.known
 
+    def loosen(self, call: Call) -> Call:
+        """Make a read of null legal in any state, although reads are no observers here."""
+        is_empty = call.f == "read" and call.known and call.result is None
+        return call._replace(result=ANYTHING) if is_empty else call
+
     def step(self, state: Any, call: Call) -> Any:
         """Return the total."""
         if call.f == "transfer" or not call.known or call.result is ANYTHING:

@@ -176,6 +176,12 @@ def test_a_proposal_that_returns_null_is_refuted_with_a_proof(nil_reads):
     assert decided(history, MODELS["consensus"], nil_reads=nil_reads) is False
 
 
+def test_a_read_of_null_says_nothing_about_the_total_if_such_reads_are_allowed():
+    asked = {"process": 0, "type": "invoke", "f": "read", "value": None}
+    history = build_history([asked, {**asked, "type": "ok"}])
+    assert decided(history, MODELS["bank-total"], initial=1, nil_reads="any") is True
+
+
 def changed(lines, changes):
     """Return the lines with a few values, types or marks changed."""
     lines = [dict(line) for line in lines]
