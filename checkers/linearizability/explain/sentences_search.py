@@ -133,18 +133,21 @@ class SearchExplanation:
         names, cut, stuck = self._names, self._cut, self._again
         kind = names.calls.kinds[cut.stuck]
         needed, differs = names.kinds.reads[kind], names.kinds.differs[kind]
-        left = [
+        invokes, returns = names.calls.invokes, names.calls.returns
+        writing = [
             call
             for call in names.members
-            if names.kinds.writes[names.calls.kinds[call]] == needed != NONE
-            and (call in cut.open or names.calls.returns[call] == FOREVER)
-            and call != cut.stuck
+            if names.kinds.writes[names.calls.kinds[call]] == needed != NONE and call != cut.stuck
         ]
+        left = [call for call in writing if call in cut.open or returns[call] == FOREVER]
         gone = cut.passed[-1].needed if cut.passed else ()
         if needed != NONE and (len(names.members) == 1 or not names.flat):
             return f"{stuck} needs {names.value(needed)}."
         if needed != NONE and not left:
-            return f"{stuck} needs {names.value(needed)}, but no concurrent or crashed operation writes it."
+            why = "no concurrent or crashed operation writes it"
+            if any(invokes[cut.stuck] < returns[call] < returns[cut.stuck] for call in writing):
+                why = "every operation that wrote it meanwhile had already taken effect"
+            return f"{stuck} needs {names.value(needed)}, but {why}."
         if needed != NONE and set(left) <= set(gone):
             writers = listed([names.name(call) for call in left])
             return (

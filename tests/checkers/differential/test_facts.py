@@ -132,6 +132,12 @@ def is_not_written_meanwhile(file, position, value):
     return all(call.returned < position for call in file.storing(value, needing.returned))
 
 
+@fact(r"CALL needs VALUE, but every operation that wrote it meanwhile had already taken effect")
+def is_not_written_any_more(file, position, value):
+    end = file.at[position].returned
+    return all(call.returned < end for call in file.storing(value, end))
+
+
 @fact(r"CALL returned a value that nothing had inserted by then")
 def was_not_inserted(file, position):
     return not file.storing(file.at[position].result, file.at[position].returned)
@@ -193,9 +199,14 @@ def facts_about(name, seed):
                     yield holds, sentence, holds(file, *map(parsed, found.groups()))
 
 
-def test_a_value_that_is_stored_again_later_was_stored_only_once_by_then():
-    facts = {holds: is_true for holds, _, is_true in facts_about("cas-register", 177539843)}
-    assert facts[was_stored_once]
+@pytest.mark.parametrize(
+    ("seed", "holds"),
+    [(177539843, was_stored_once), (887169467, is_not_written_any_more)],
+    ids=["a value is stored again later", "a concurrent write has returned"],
+)
+def test_a_fact_is_true_where_the_witness_alone_suggests_more(seed, holds):
+    facts = {each: is_true for each, _, is_true in facts_about("cas-register", seed)}
+    assert holds in facts
     assert all(facts.values())
 
 
@@ -210,4 +221,5 @@ def test_each_fact_of_an_explanation_is_true_of_the_whole_history(seeds):
                 if not is_true:
                     false.setdefault(holds.__name__, f"{holds.__name__}, {name}, seed {seed}: {sentence}")
     assert not false, "\n".join(false.values())
-    assert {holds.__name__ for holds in FACTS.values() if not met[holds]} == set()
+    rare = {is_not_written_any_more}  # the test above has a case of it
+    assert {holds.__name__ for holds in FACTS.values() if not met[holds] and holds not in rare} == set()
