@@ -386,7 +386,7 @@ def _is_true(reading, flag, text):
     field = re.split(r"[.+]", right)[-1]  # of a key, the part that is asked about
     if flag == "--ignore":
         function, _, field = field.rpartition(":")
-        own = roles[field].get(reading["functions"].get(function, function), "none")
+        own = roles[field].get(reading["functions"].get(function, function), roles[field].get("*", "none"))
         only_succeeds = set(meanings.get(field, {}).values()) == {"ok"}
         return only_succeeds or (
             own in ("none", "result") if function else set(roles[field].values()) <= {"none", "time"}
