@@ -314,6 +314,16 @@ def without_cas(start, end):
     )
 
 
+@pytest.mark.parametrize(("writes", "holds"), [(4, True), (0, False), (40, False)])
+def test_a_stretch_of_mostly_reads_may_miss_a_kind_of_write_by_chance(writes, holds):
+    kinds = list(Registers.functions * 160)
+    kinds[10:110] = ["read"] * 100
+    kinds[30 : 30 + writes] = ["write"] * writes
+    found = gates(operations(48.0, kinds=kinds), [record("a", 2.0, 10.0)])["attempted-during-faults"]
+    assert found.held is holds
+    assert not holds or remarks_on_gaps([found]) != []
+
+
 @pytest.mark.parametrize(
     ("ended", "other", "missing"),
     [(4.0, "kill", None), (4.0, "pause", {"kill": ["cas"]}), (10.0, "kill", {"a": ["cas"]})],

@@ -168,6 +168,20 @@ def unseen(
     return missing_beyond_chance({f: len(track) for f, track in functions.items()}, counts, level)
 
 
+def not_tried(
+    functions: Mapping[str, Track], counts: Mapping[str, int], level: float = SIGNIFICANCE_LEVEL
+) -> list[str]:
+    """Return the functions that clients did not try in a span, unless that may be chance.
+
+    A run has stretches with hardly any write (`workloads/mix.py`), so the reads of a span don't say how many
+    writes to expect. If it has some, a kind of write is missed only by their number.
+    """
+    absent = unseen(functions, counts, level)
+    writes = {f: track for f, track in functions.items() if f not in READS}
+    among_writes = unseen(writes, {f: counts[f] for f in writes}, level)
+    return [f for f in absent if f in READS or f in among_writes]
+
+
 def missing_beyond_chance(
     tried: Mapping[str, int], counts: Mapping[str, int], level: float = SIGNIFICANCE_LEVEL
 ) -> list[str]:

@@ -25,7 +25,7 @@ from ... import parts
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
 from ...verdict import Aside, Gate
-from .attempts import FOREVER, READS, Track, unseen
+from .attempts import FOREVER, READS, Track, not_tried, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import effective_faults, misses
@@ -212,14 +212,14 @@ def _attempted(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[
             missing[name] = ["any operation"]
         elif end - start >= LONG_FAULT:
             untried[name] = without_any(counts)
-            if absent := unseen(kinds, counts, LEVEL_OF_ONE_AMONG_MANY):
+            if absent := not_tried(kinds, counts, LEVEL_OF_ONE_AMONG_MANY):
                 missing[name] = absent
     for fault, spans in windows.items():
         if sum(end - start for start, end in spans) >= LONG_FAULT:
             counts = {kind: sum(each.open_during(*span) for span in spans) for kind, each in kinds.items()}
             if len(spans) > 1:
                 untried[f"any {fault}"] = without_any(counts)
-            if absent := unseen(kinds, counts):
+            if absent := not_tried(kinds, counts):
                 missing[fault] = absent
     gate = gate_with("attempted-during-faults", {"windows": len(asked), "of": len(asked)}, missing)
     return with_gaps(gate, untried)
