@@ -144,10 +144,10 @@ class SearchExplanation:
         if needed != NONE and (len(names.members) == 1 or not names.flat):
             return f"{stuck} needs {names.value(needed)}."
         if needed != NONE and not left:
-            why = "no concurrent or crashed operation writes it"
+            lack = "no concurrent or crashed operation writes it"
             if any(invokes[cut.stuck] < returns[call] < returns[cut.stuck] for call in writing):
-                why = "every operation that wrote it meanwhile had already taken effect"
-            return f"{stuck} needs {names.value(needed)}, but {why}."
+                lack = "every operation that wrote it meanwhile had already taken effect"
+            return f"{stuck} needs {names.value(needed)}, but {lack}."
         if needed != NONE and set(left) <= set(gone):
             writers = listed([names.name(call) for call in left])
             return (
