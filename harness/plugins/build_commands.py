@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 from ..errors import UsageError
+from ..support.checkouts import without_repository_variables
 from .allowed_code import admit_build_command, run_with_copy
 from .source_files import source_of
 
@@ -54,6 +55,7 @@ def build(command: str, folder: Path) -> None:
         command,
         shell=True,
         cwd=folder,
+        env=without_repository_variables(),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

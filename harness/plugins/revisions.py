@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 
 from ..errors import UsageError
-from ..support.checkouts import checkout_of
+from ..support.checkouts import checkout_of, without_repository_variables
 from .source_files import is_ours, source_of
 
 _TRUSTED: set[Path] = set()
@@ -79,6 +79,13 @@ def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
     return _git(folder, "merge-base", "--is-ancestor", commit, revision) is not None
 
 
+def advice_if_shallow(folder: Path) -> str:
+    """Return how to get the older commits if a folder lies in a shallow clone, or else ""."""
+    if _git(folder, "rev-parse", "--is-shallow-repository") != "true":
+        return ""
+    return "This clone is shallow: run `git fetch --unshallow --tags` to get its older commits."
+
+
 @cache
 def _revision(file: Path) -> tuple[str, str]:
     """Return the revision of a file, or else why Git failed to tell it."""
@@ -106,6 +113,7 @@ def git(folder: Path, *words: str, seconds: float = 600.0) -> str:
     try:
         done = subprocess.run(  # noqa: S603  words of our own
             ["git", *trusted, "-C", str(folder), *words],  # noqa: S607  wherever it is installed
+            env=without_repository_variables(),
             capture_output=True,
             encoding="utf-8",
             errors="replace",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING, Any
 
-from ..plugins.revisions import git
+from ..plugins.revisions import advice_if_shallow, git
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def render_bisection(
     if answer.commit is not None:
         lines = wrap(f"{_described(top, first)} introduced the failure, {sure}.", width)
     elif first == answer.good:
-        advice = "Give an older revision as --good."
+        advice = f"{advice_if_shallow(top)} Give an older revision as --good.".lstrip()
         lines = wrap(f"The good revision {first[:HASH_CHARS]} fails too, {sure}. {advice}", width)
     else:
         lines = wrap("The search ended before it identified a commit. The likeliest are:", width)

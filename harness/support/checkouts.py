@@ -1,4 +1,4 @@
-"""Finds the Git checkout that a path lies in, without running Git."""
+"""Finds the Git checkout that a path lies in, and keeps the environment from choosing another."""
 
 from __future__ import annotations
 
@@ -7,6 +7,30 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+REPOSITORY_VARIABLES = frozenset(
+    {
+        *("GIT_DIR", "GIT_COMMON_DIR", "GIT_WORK_TREE", "GIT_IMPLICIT_WORK_TREE", "GIT_INDEX_FILE"),
+        *("GIT_OBJECT_DIRECTORY", "GIT_ALTERNATE_OBJECT_DIRECTORIES", "GIT_QUARANTINE_PATH"),
+        *("GIT_GRAFT_FILE", "GIT_SHALLOW_FILE", "GIT_NO_REPLACE_OBJECTS", "GIT_REPLACE_REF_BASE"),
+        *(
+            "GIT_CONFIG",
+            "GIT_PREFIX",
+            "GIT_INTERNAL_SUPER_PREFIX",
+            "GIT_NAMESPACE",
+            "GIT_CEILING_DIRECTORIES",
+        ),
+    }
+)
+"""They outrank Git's working directory, and Git sets some of them for hooks and aliases.
+
+Of those that `git rev-parse --local-env-vars` lists, only settings such as `safe.directory` are passed on.
+"""
+
+
+def without_repository_variables() -> dict[str, str]:
+    """Return our environment for a command in which Git has to use the repository of its folder."""
+    return {name: value for name, value in os.environ.items() if name not in REPOSITORY_VARIABLES}
 
 
 def checkout_of(path: Path) -> Path | None:

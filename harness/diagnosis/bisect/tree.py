@@ -19,10 +19,12 @@ from typing import TYPE_CHECKING
 from ...errors import UsageError
 from ...plugins import registry
 from ...plugins.allowed_code import admit
-from ...plugins.revisions import git, trust_checkout_of
+from ...plugins.revisions import advice_if_shallow, git, trust_checkout_of
 from ...plugins.source_files import package_of, source_of
 from ...replay.file import with_references
+from ...support.checkouts import checkout_of
 from .suspects import Commit, Suspects
+from .worktree import Worktree, linked_worktree
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,23 +34,14 @@ if TYPE_CHECKING:
 
 MAX_COMMITS = 3_000
 """Maximum number of commits in a bisection."""
-CHECKOUT = ("-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false")
-"""Git options that turn off hooks and advice in the temporary worktree."""
 
 
 @dataclass(frozen=True)
-class Tree:
+class Tree(Worktree):
     """A working tree for any revision of the repository in `top`. Plain data: processes may share it."""
 
-    top: Path
-    path: Path
     imports: tuple[str, ...]
     """Where its code imports from: `sys.path`, with what belongs to the repository moved into the tree."""
-
-    def check_out(self, commit: str) -> None:
-        """Check out a commit, and remove all other files."""
-        git(self.path, *CHECKOUT, "checkout", "--quiet", "--force", "--detach", commit)
-        git(self.path, "clean", "--quiet", "--force", "--force", "-d", "-x")
 
     def place_of(self, path: Path) -> Path:
         """Return where a path of the repository is in the tree. Any other path stays as it is."""
@@ -94,13 +87,10 @@ def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
     top = repository_of(case)
     with tempfile.TemporaryDirectory(prefix="splitbrain-bisect-") as folder:
         path = Path(folder).resolve() / top.name
-        git(top, *CHECKOUT, "worktree", "add", "--quiet", "--detach", str(path), "HEAD")
-        try:
+        with linked_worktree(top, path) as worktree:
             imports = (str(_moved(Path(each).resolve(), top, path)) for each in sys.path)
             moved = with_references(case, lambda file: str(_moved(Path(file).resolve(), top, path)))
-            yield Tree(top, path, tuple(imports)), moved
-        finally:
-            git(top, "worktree", "remove", "--force", "--force", str(path))
+            yield Tree(top, path, worktree.git_dir, tuple(imports)), moved
 
 
 def _moved(path: Path, top: Path, tree: Path) -> Path:
@@ -128,6 +118,8 @@ def repository_of(case: RunSpec) -> Path:
     try:
         return Path(git(file.parent, "rev-parse", "--show-toplevel")).resolve()
     except UsageError as error:
+        if checkout_of(file) is not None:
+            raise
         raise UsageError(f"{file} is not in a Git repository, so it has no other revisions.") from error
 
 
@@ -150,7 +142,11 @@ def commit_of(top: Path, revision: str) -> str:
     try:
         return git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
     except UsageError as error:
-        raise UsageError(f"There is no revision {revision!r} in {top}.") from error
+        raise _lacking_commits(top, f"There is no revision {revision!r} in {top}.") from error
+
+
+def _lacking_commits(top: Path, sentence: str) -> UsageError:
+    return UsageError(f"{sentence} {advice_if_shallow(top)}".rstrip())
 
 
 def release_before(top: Path, bad: str) -> str:
@@ -167,15 +163,20 @@ def commits_between(top: Path, good: str, bad: str) -> Suspects:
     Raises:
         UsageError: one of them doesn't exist, `bad` doesn't contain `good`, or there are none or too many.
     """
-    one, other = commit_of(top, good), commit_of(top, bad)
-    if one == other:
-        raise UsageError(f"There are no commits between {good} and {bad}: they are the same.")
-    if git(top, "rev-list", "--max-count=1", f"{other}..{one}"):
-        raise UsageError(f"{bad} doesn't contain {good}. Name a good revision that came before it.")
-    lines = git(top, "rev-list", "--topo-order", "--reverse", "--parents", f"{one}..{other}").splitlines()
+    first, last = commit_of(top, good), commit_of(top, bad)
+    if first == last:
+        raise _lacking_commits(top, f"There are no commits between {good} and {bad}: they are the same.")
+    if git(top, "rev-list", "--max-count=1", f"{last}..{first}"):
+        raise _lacking_commits(
+            top, f"{bad} doesn't contain {good}. Name a good revision that came before it."
+        )
+    lines = git(top, "rev-list", "--topo-order", "--reverse", "--parents", f"{first}..{last}").splitlines()
+    # A commit whose parents were cut off would be blamed for what they did.
+    if any(" " not in line for line in lines) and advice_if_shallow(top):
+        raise _lacking_commits(top, f"Some commits between {good} and {bad} are missing.")
     if len(lines) > MAX_COMMITS:
         raise UsageError(
             f"There are {len(lines):,} commits between {good} and {bad}, but the limit is {MAX_COMMITS:,}. "
             "Name a newer good revision."
         )
-    return Suspects(one, [Commit(each, tuple(parents)) for each, *parents in map(str.split, lines)])
+    return Suspects(first, [Commit(each, tuple(parents)) for each, *parents in map(str.split, lines)])
