@@ -85,6 +85,18 @@ runs = 8
 """,
     "reading.toml": 'version = 1\n\n[fields]\nprocess = "client"\n\n[outcomes.type]\ninfo = "info"\n',
     "guided.toml": 'seed = 1\nguided = true\nruns = 6\n\n[[tests]]\nsystem = "kv"\n',
+    "safety.json": json.dumps(
+        {
+            "version": 2,
+            "seed": 1,
+            "duration": 3,
+            "recovery": 1,
+            "dense": True,
+            "safety_only": True,
+            "faults": [{"id": "kill-1", "fault": "kill", "at": 1, "for": 0.5}],
+        }
+    ),
+    "splitbrain-findings.toml": 'version = 1\n\n[raft-lc-3f9a2c]\nknown-until = 2099-01-01\nwhy = "sample"\n',
     "project/Dockerfile": "FROM scratch\nCOPY busybox /busybox\n",
     "project/compose.yaml": "services: {web: {build: ., command: [/busybox, httpd, -f]}}\n",
 }
@@ -110,6 +122,8 @@ MAKING = (
     f"run {QUEUE} --setting bug=forgets-delivered-job --seed 1014 {LOCAL}",
     f"run project/compose.yaml --faults kill --time-limit 6 --seed 1015 {LOCAL}",
     f"run {QUEUE} --faults kill --skip-idle 2m --seed 1016 {LOCAL}",
+    f"run kv --faults kill --time-limit 4 --workload-option keys=2 --seed 1017 {SIM} --rate 200",
+    f"run kv --plan safety.json --workload-option mix=1 --seed 1018 {LOCAL} --rate 50",
     "explore examples/coupons/coupons.py:Coupons --sweep --faults hold-reply --jobs 1 --store swept",
     f"explore ./{ADAPTERS[1]}:Stored --faults kill --time 15 --seed 1 --jobs 1 --store searched",
     "sql sqlite: --trials 40 --store levels",
@@ -127,7 +141,7 @@ MAKING = (
 
 USING = (
     *(f"{each} --json" for each in ("systems", "workloads", "models", "faults", "promises", "bugs")),
-    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1017))),
+    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1019))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
@@ -171,6 +185,7 @@ USING = (
     "replay shrunk/forget-vote.json --json",
     "replay store/*/*-1001 --store again --json",
     "replay store/*/*-1002 --store again --json",
+    "replay store/*/*-1017 --store again --json",
     "shrink shrunk/forget-vote.json --runs 10 --output smaller.json --json",
     "explore kv --bug ack-before-sync --seeds 100 --seed 0 --jobs 1 --store again --json",
     "campaign night.toml --store store --jobs 1 --json",
