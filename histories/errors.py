@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import TYPE_CHECKING, Any, Self
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+CONVERSION_GUIDE = "docs/histories.md#no-option-reads-my-log"
+HOW_TO_CONVERT = f"If no option fits your log, convert it with a few lines of Python: see {CONVERSION_GUIDE}"
 
 
 class HistoryError(Exception):
@@ -49,19 +55,22 @@ class Doubt(str):
     __slots__ = ()
 
 
-class StatedInitial(str):
-    """A reader's remark on the initial value that a file states beside its operations."""
+class OuterFields(str):  # noqa: SLOT000 - it has an attribute
+    """A reader's remark on the fields that a file has beside its list of operations (`outer_fields.py`)."""
 
-    __slots__ = ()
-    WORDS = "unless --initial is given, the initial value is that of the file: "
+    members: dict[str, Any]
 
     @classmethod
-    def of(cls, json: str) -> Self:
-        return cls(cls.WORDS + json)
+    def of(cls, members: dict[str, Any]) -> Self:
+        note = cls(f"beside its operations, the file has {printable(', '.join(members))[:200]}")
+        note.members = members
+        return note
 
-    @property
-    def json(self) -> str:
-        return self.removeprefix(self.WORDS)
+    def ignoring(self, names: Collection[str]) -> Self:
+        """Return the same remark without the content of some fields."""
+        note = type(self)(self)
+        note.members = {name: value for name, value in self.members.items() if name not in names}
+        return note
 
 
 class Convention(str):

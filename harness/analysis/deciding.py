@@ -13,6 +13,7 @@ from splitbrain.checkers.models import built_in, is_built_in
 from splitbrain.checkers.models.base import Model, ModelError, ModelMismatch
 from splitbrain.checkers.models.catalog import SEQUENTIAL
 from splitbrain.checkers.values import show_name
+from splitbrain.histories.errors import HOW_TO_CONVERT
 from splitbrain.histories.function_names import obstacle
 
 from ..errors import UsageError
@@ -90,6 +91,7 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
                 "Name one of `splitbrain models` with --model, or a model of your own as ./file.py:Class."
                 " If only an operation's name differs from a model's, use --rename YOURS=OURS."
             )
+            advice += f" {HOW_TO_CONVERT}" * (history.log is not None)
         raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
 
 
@@ -141,4 +143,5 @@ def decide(case: HistoryToDecide) -> CheckResult:
     except (ModelMismatch, ModelError, LevelError) as error:
         if isinstance(error, ModelMismatch) and is_built_in(type(model)):
             _refuse_misnamed(history, [type(model)], error)
-        raise UsageError(f"{history.source}: {error}") from error
+        advice = f" {HOW_TO_CONVERT}" * (isinstance(error, ModelMismatch) and history.log is not None)
+        raise UsageError(f"{history.source}: {error}{advice}") from error

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from splitbrain.histories import History, HistoryError, Names, read_history
+from splitbrain.histories.errors import OuterFields
 from splitbrain.histories.readers.names import joined
 from splitbrain.histories.reading import read_entries, read_files, read_log
 
@@ -57,7 +59,7 @@ def load(source: HistorySource, options: CheckOptions) -> History:
     Raises:
         HistoryError: the source is not a history, or not under these options.
     """
-    return interpreted(_read(source, options), options)
+    return interpreted(read_source(source, options), options)
 
 
 def read_together(paths: Sequence[Path], options: CheckOptions) -> History:
@@ -66,7 +68,7 @@ def read_together(paths: Sequence[Path], options: CheckOptions) -> History:
         paths,
         options.file_format,
         options.keyed,
-        names=_names(options),
+        names=names_in(options),
         data_types=_data_types(options),
         max_memory_mb=options.max_memory,
     )
@@ -78,7 +80,7 @@ def load_log(path: Path, options: CheckOptions) -> Log:
         path,
         options.file_format,
         options.keyed,
-        names=_names(options),
+        names=names_in(options),
         data_types=_data_types(options),
         max_memory_mb=options.max_memory,
     )
@@ -88,6 +90,11 @@ def interpreted(history: History, options: CheckOptions) -> History:
     """Apply the interpretations that the options name to a history that has just been read."""
     if options.keyed == "auto":
         _refuse_missing_keys(history)
+    if options.ignore:
+        notes = (
+            each.ignoring(options.ignore) if isinstance(each, OuterFields) else each for each in history.notes
+        )
+        history = replace(history, notes=tuple(notes))
     if options.stated(("order", "numbers", "null")):
         from .interpretations.table import as_stated  # noqa: PLC0415  only when asked for
 
@@ -95,10 +102,11 @@ def interpreted(history: History, options: CheckOptions) -> History:
     return history
 
 
-def _read(source: HistorySource, options: CheckOptions) -> History:
+def read_source(source: HistorySource, options: CheckOptions) -> History:
+    """Read a history. The options' interpretations are not yet applied."""
     if isinstance(source, History):
         return source
-    names, data_types = _names(options), _data_types(options)
+    names, data_types = names_in(options), _data_types(options)
     if not isinstance(source, str | os.PathLike):
         return read_entries(source, keyed=options.keyed, names=names, data_types=data_types)
     path = Path(source)
@@ -119,7 +127,8 @@ def _read(source: HistorySource, options: CheckOptions) -> History:
     )
 
 
-def _names(options: CheckOptions) -> Names:
+def names_in(options: CheckOptions) -> Names:
+    """Return what the options say about the fields and words of a log."""
     reading = None
     if options.reading is not None:
         from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, to_decide
-from splitbrain.histories.errors import TIED, MemoryLimitError, StatedInitial
+from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
@@ -21,9 +21,9 @@ from ..verdict import Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
 from .interpretations.engine import reconsider
-from .loading import HistorySource, load, path_of, with_remembered
+from .loading import HistorySource, interpreted, path_of, read_source, with_remembered
 from .observations import require_observations, unjudged_results
-from .options import READING, CheckKeywords, CheckOptions, parse_json
+from .options import READING, CheckKeywords, CheckOptions, parse_initial
 from .options import remember as remember_options
 
 if TYPE_CHECKING:
@@ -46,6 +46,7 @@ ADVICE = {
 }
 """Advice for an undecided history, keyed by a phrase in the reason."""
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
+STATED_INITIAL = "The initial value is the one that the file states. --initial overrides it."
 EMPTY_IS_NULL = 'No write has the value "", so a read of "" was taken to have found no value.'
 
 
@@ -126,13 +127,19 @@ def check_source(
         if path is not None and is_run(path):
             return _check_run(path, options)
         options = with_remembered(source, options)
-        history = load(source, options)
+        as_read = read_source(source, options)
+        history = interpreted(as_read, options)
     except MemoryLimitError as error:
         return failed(f"{error}. The history was not decided.", UNKNOWN, str(path))
     budget = Budget(options.timeout, options.max_memory)
     with nullcontext() if watch is None else watch(history.source, budget):
         # A run records how its history is read, so no other interpretation is tried.
         verdict = _check_history(history, options, budget, of_run=path is not None and is_run(path.parent))
+        if verdict.valid is True and options.stated((*READING, "initial", "initial_values")):
+            from .interpretations.explained_away import explained_away  # noqa: PLC0415  only with options
+
+            remarks = explained_away(verdict.checks[0], as_read, options, budget, case_of)
+            verdict = replace(verdict, remarks=(*remarks, *verdict.remarks))
     return verdict if path is None else replace(verdict, file=str(path))
 
 
@@ -163,7 +170,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .interpretations.ties import keep_client_order  # noqa: PLC0415  only for such files
 
         results[0], history = keep_client_order(results[0], case)
-    if (history.unread or history.log) and not of_run:
+    if (history.unread or history.log or _has_outer_fields(history)) and not of_run:
         from .interpretations.fields import try_other_readings  # noqa: PLC0415  only for such files
 
         results[0], said = try_other_readings(results[0], case, stated, case_of)
@@ -212,15 +219,30 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
     if result.valid is True:
         said += unjudged_results(history, to_decide(model)).values()
     remarks += said
-    return _completed(result, case.options)
+    return _completed(result, case)
+
+
+def _has_outer_fields(history: History) -> bool:
+    return any(isinstance(each, OuterFields) for each in history.notes)
 
 
 def _with_defaults(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
-    """Fill in the options that the file clearly implies, with a remark for each."""
+    """Fill in the options that the file states or clearly implies, with a remark for each."""
+    if case.options.states_initial or not _has_outer_fields(case.history):
+        return _with_empty_strings(case)
+    from splitbrain.histories.outer_fields import initial_values  # noqa: PLC0415  only for such files
+
+    stated, remarks = initial_values(case.history), list[str]()
+    if all(key is not None for key, _ in stated):
+        case, remarks = _with_empty_strings(case)
+    if not stated:
+        return case, remarks
+    values = (*map(parse_initial, case.options.initial), *stated)
+    return case._replace(options=replace(case.options, initial_values=values)), [STATED_INITIAL, *remarks]
+
+
+def _with_empty_strings(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
     history, options = case.history, case.options
-    stated = next((each for each in history.notes if isinstance(each, StatedInitial)), None)
-    if stated is not None and not options.states_initial:
-        return case._replace(options=replace(options, initial_values=((None, parse_json(stated.json)),))), []
     names = ("kv",) if history.log is None else ("kv", "register", "cas-register")
     if case.model.name not in names or options.states_initial:
         return case, []
@@ -237,14 +259,16 @@ def _with_defaults(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
     ]
 
 
-def _completed(result: CheckResult, options: CheckOptions) -> CheckResult:
-    """Add advice to an unknown verdict, and the reading options to a certificate."""
+def _completed(result: CheckResult, case: HistoryToDecide) -> CheckResult:
+    """Add advice to an unknown verdict, and to a certificate the options and guesses that it rests on."""
     if result.valid == "unknown":
         advice = next((sentence for words, sentence in ADVICE.items() if words in result.reason), "")
         return replace(result, reason=f"{result.reason} {advice}".rstrip())
-    reading = options.stated(READING)
-    if reading and result.certificate is not None:
-        return replace(result, certificate={**result.certificate, "reading": reading})
+    log = case.history.log
+    rests_on = {"reading": case.options.stated(READING), "read_as": log and log.reading.summary()}
+    if any(rests_on.values()) and result.certificate is not None:
+        named = {name: each for name, each in rests_on.items() if each}
+        return replace(result, certificate={**result.certificate, **named})
     return result
 
 

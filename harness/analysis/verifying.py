@@ -100,6 +100,14 @@ def verify(
     reading = certificate.get("reading")
     if kind in VALID_KINDS and not (isinstance(reading, dict) and reading.get("order")):
         found = _against_time(found, certificate, loaded, budget)
+    return _naming_reading(found, loaded, reading)
+
+
+def _naming_reading(found: Verification, loaded: History, reading: object) -> Verification:
+    """Add what the fields of a log were taken to mean, and the options that were stated."""
+    if loaded.log is not None:  # the proof was checked under this reading, whichever the certificate names
+        meanings = ", ".join(f"{name} as {each}" for name, each in loaded.log.reading.summary().items())
+        found = replace(found, reason=f"{found.reason} The proof rests on reading {meanings}.")
     return replace(found, reason=f"{found.reason} Read with {show(reading)}.") if reading else found
 
 

@@ -11,7 +11,7 @@ from splitbrain.histories.writing import FORMS
 
 from ..analysis.loading import load, with_remembered
 from ..analysis.options import CheckOptions
-from ..errors import VALID, UsageError, writing
+from ..errors import UNKNOWN, VALID, UsageError, writing
 from .check_options import reading_options
 from .options import FILE, PATH
 
@@ -28,18 +28,29 @@ def convert(file: Path, out: Path, **options: Any) -> int:
 
     .edn is Jepsen's format, for Knossos and Elle. .json is for Porcupine. .jsonl is splitbrain's own.
     """
+    from ..analysis.converting import question_before_converting, what_is_left_out  # noqa: PLC0415  keeps --help fast
+    from ..report.text import terminal_width  # noqa: PLC0415  as above
+    from ..report.verdict import headline  # noqa: PLC0415  as above
+
     form = FORMS.get(out.suffix)
     if form is None:
         raise UsageError(f"{out} must end in one of {', '.join(FORMS)}, which selects the format.")
     if out.exists():
         raise UsageError(f"{out} exists already; remove it, or choose another name.")
+    asked = with_remembered(file, CheckOptions(**options))
     try:
-        history = load(file, with_remembered(file, CheckOptions(**options)))
+        history = load(file, asked)
     except HistoryError as error:
         raise UsageError(str(error)) from error
+    if question := question_before_converting(history, asked):
+        verdict = {"valid": "unknown", "reason": f"{out} was not written. {question}"}
+        click.echo("\n".join(headline(verdict, terminal_width())))
+        return UNKNOWN
     with writing(out), out.open("w", encoding="utf-8") as target:
         target.writelines(f"{line}\n" for line in form(history))
     click.echo(f"Wrote {len(history):,} operations to {out}.")
+    for sentence in what_is_left_out(history):
+        click.echo(sentence)
     if out.suffix == ".edn" and history.unapplied:
         click.echo(
             "A cas that compared unequal is a :fail there, so a violation that rests on one is hidden."

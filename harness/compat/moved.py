@@ -223,6 +223,7 @@ MOVED = {
     "guests.leftovers": "running.leftovers",
     "guests.mysql": "running.sql_servers.mysql",
     "guests.postgresql": "running.sql_servers.postgresql",
+    "histories.dialects.effects": "histories.dialects.records",
     "histories.dialects.guess:Call": "histories.dialects.guess:GuessedCall",
     "histories.dialects.records:Record": "histories.dialects.records:LogRecord",
     "histories.joined_runs": "analysis.interpretations.joined_runs",

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from copy import deepcopy
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..errors import HistoryError
+from ..errors import HOW_TO_CONVERT, HistoryError
 from . import vocabulary
+from .further_fields import is_note
 from .reading import ANY, MEANINGS, Question, Reading
 
 if TYPE_CHECKING:
@@ -60,6 +60,10 @@ class Guess:
         """What keeps the log from being read, each with the record that shows it."""
         self.questions: list[Question] = []
         self.remarks: list[str] = []
+        self.is_native = False
+        """Whether the log has the names and words of splitbrain and Jepsen, so that they were not guessed."""
+        self.notes: set[str] = set()
+        """The further fields of a native log, to which no guess gives a role."""
         self._settled: dict[tuple[str, str], list[str]] = {}
         self.mapped = {own: self._resolved(own, theirs) for own, theirs in names.fields.items()}
         """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
@@ -141,7 +145,7 @@ class Guess:
             found = sorted(self.table.called(name), key=lambda path: vocabulary.side(path) == avoided)
             if not found and own not in OPTIONAL:
                 message = f"there is no field {name} to use as the {own}; the fields are {self.listed}"
-                raise HistoryError(self.table.records[0].source, None, message)
+                raise HistoryError(self.table.records[0].source, None, f"{message}. {HOW_TO_CONVERT}")
             paths += found[:1]
         return paths
 
@@ -156,12 +160,37 @@ class Guess:
     def has_events(self) -> bool:
         return bool(self.reading.fields("event"))
 
-    @cached_property
-    def is_native(self) -> bool:
-        """Whether the frame has the names and words of splitbrain and Jepsen, so that it was not guessed."""
+    def recognise_native_format(self) -> None:
+        """Set `is_native` and `notes`, once the frame is known."""
         frame = [self.reading.fields(role) for role in ("client", "event", "function")]
-        has_our_words = set(self.table.words("type")) <= {"", "invoke", "ok", "fail", "info"}
-        return frame in ([["process"], ["type"], ["f"]], [["process"], ["type"], []]) and has_our_words
+        self.is_native = (
+            frame in ([["process"], ["type"], ["f"]], [["process"], ["type"], []])
+            and set(self.table.words("type")) <= {"", "invoke", "ok", "fail", "info"}
+            and not self._has_values_elsewhere()
+        )
+        if self.is_native:
+            named = self.stated.union(*self.mapped.values(), self.stated_reading.outcomes)
+            further = set(filter(is_note, self.table.paths)) - named
+            self.notes = {path for path in further if not self.is_renamed(path)}
+            for path in self.notes if "time" in self.table.paths else ():
+                self.reading.roles.pop(path, None)  # the frame took it for another time stamp
+
+    def _has_values_elsewhere(self) -> bool:
+        """Return whether `value` lacks what writes wrote, what a cas expected or what reads returned."""
+        written = self.asked("value", self.of_kind("write", "insert"))
+        compared = self.asked("value", self.of_kind("cas"))
+        read = self.answered("value", self.of_kind("read"))
+        has_result = any(map(vocabulary.RESULT.exactly, self.free())) or "value" not in self.table.paths
+        return bool(
+            (written and "value" not in self.mapped and all(each is None for each in written))
+            or (compared and not any(isinstance(each, list | dict) for each in compared))
+            or (read and has_result and all(each is None for each in read))
+        )
+
+    def is_renamed(self, path: str) -> bool:
+        """Return whether the user has given a meaning to a word of a field by naming both."""
+        names = (path, vocabulary.last_name(path))
+        return any(f":{name}:" in f":{spelling}" for spelling in self.names.words for name in names)
 
     def assign(self, paths: Iterable[str], role: str, function: str = ANY) -> None:
         for path in paths:
@@ -185,7 +214,7 @@ class Guess:
 
     def is_free(self, path: str, function: str = ANY) -> bool:
         """Return whether neither a field nor an object around it has a role for a function."""
-        if path in self.stated or self.reading.role(path, function) is not None:
+        if path in self.stated or path in self.notes or self.reading.role(path, function) is not None:
             return False
         while path := path.rpartition(".")[0]:
             if self.reading.role(path, function) not in (None, "function", "function-event", "event"):
@@ -227,6 +256,17 @@ class Guess:
         words = self.table.words(path)
         return Counter(words[call.answer] for call in calls if call.answer is not None)
 
+    def words_of_found_values(self, path: str, calls: Iterable[GuessedCall]) -> set[str]:
+        """Return the words that a field has in those of some calls that are reads and returned a value."""
+        words = self.table.words(path)
+        return {
+            words[number]
+            for call in calls
+            if vocabulary.kind_of(call.function) == "read" and self.value_of("result", call)
+            for number in (call.request, call.answer)
+            if number is not None
+        }
+
     def functions_with(self, path: str, word: str | None = None) -> list[str]:
         """Return the functions whose records have a field, or have a word in it."""
         column, words = self.table.column(path), self.table.words(path) if word is not None else []
@@ -257,7 +297,11 @@ class Guess:
             if (meaning := self.names.words.get(spelling)) in MEANINGS:
                 return meaning
         is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"
-        if is_null and vocabulary.kind_of(function) == "read":
+        # Under --null '' or --null 0, a flag or an error that is not set still says nothing.
+        is_unset = word in ("", "0", "false") or (
+            vocabulary.ERROR.fits(path) and vocabulary.is_no_error(word)
+        )
+        if is_null and not is_unset and vocabulary.kind_of(function) == "read":
             return "absent"
         return self.stated_reading.meaning(path, word, function)
 

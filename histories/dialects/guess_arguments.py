@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from ..keys import is_transaction
 from . import vocabulary
-from .effects import token, tokens
 from .reading import PUT_IF_ABSENT
-from .records import is_empty
+from .records import is_empty, token, tokens
 from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RESULT, TRANSFER, VALUE, WRITES
 
 if TYPE_CHECKING:

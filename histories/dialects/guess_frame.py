@@ -14,7 +14,7 @@ from ..builder import NEMESIS
 from . import vocabulary
 from .guess import GuessedCall
 from .guess_times import guess_times, intervals, overlaps
-from .reading import ANY, SKIP
+from .reading import ANY, MEANINGS, SKIP
 from .records import word_of
 from .vocabulary import CLIENT, EVENT, FUNCTION, ID
 
@@ -45,6 +45,7 @@ def guess_frame(guess: Guess) -> None:
     _guess_client(guess)
     if not guess.problems:
         _find_calls(guess)
+    guess.recognise_native_format()
 
 
 def _meaning(guess: Guess, path: str, word: str) -> str | None:
@@ -123,10 +124,13 @@ def _may_name_functions(guess: Guess, path: str) -> bool:
 
 def _function(guess: Guess, path: str, word: str) -> str:
     stated = guess.names.words.get(word) or guess.reading.functions.get(word)
-    if stated is not None:
+    is_event = guess.reading.role(path) == "function-event"
+    if stated is not None and not (is_event and stated in MEANINGS):
         return stated
-    if guess.reading.role(path) == "function-event" and (both := vocabulary.event_in(word)):
+    if is_event and (both := vocabulary.event_in(word)):
         return both[0]
+    if is_event and not vocabulary.function_in(word):
+        return next(filter(None, map(vocabulary.function_in, vocabulary.parts(word))), word)
     if word and (of_writes := FUNCTION_FLAGS.get(vocabulary.plain(vocabulary.last_name(path)))):
         return "write" if {"1": "true", "0": "false"}.get(word, word.lower()) == of_writes else "read"
     if not guess.known_functions or word in guess.known_functions or word == "":

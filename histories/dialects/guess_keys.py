@@ -1,18 +1,16 @@
-"""Finds the parts of the key that no plain name gives away: a value is read where it was written.
+"""Finds the parts of the key by names such as `table` or `path`, and asks about other fields that may be one.
 
-A field is taken as the key if that holds beyond a chance of one in a thousand.
+That each value is read where it was written makes no field a key: the sides of a split brain look the same.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from math import prod
+from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
-from .effects import tokens
 from .reading import Alternative, Choice, Question
-from .records import are_flags
+from .records import are_flags, tokens
 from .vocabulary import BOOKKEEPING, KEY, KEY_SPACE, LIKE_KEY, WRITES
 
 if TYPE_CHECKING:
@@ -22,12 +20,12 @@ if TYPE_CHECKING:
 
 MIN_AGREEMENT = 0.9
 """The share of reads that must agree with a key. The others may be the violation."""
-MAX_CHANCE = 1e-3
-"""A field without a telling name is taken as the key only if it agrees with the reads beyond this chance."""
+VERSIONS = frozenset({"version", "revision", "rev", "etag", "generation", "epoch", "lsn"})
+"""With such a part, a name like `row_version` is that of no key."""
 
 
 def guess_key(guess: Guess) -> None:
-    """Add the fields that agree with the reads to the key, or ask about them."""
+    """Add the fields that are named like a part of the key, and ask about others."""
     if "key" in guess.mapped:  # the option names the whole key, but a file may leave a part of it open
         return
     reads, writes = guess.of_kind("read"), guess.of_kind(*WRITES)
@@ -38,22 +36,30 @@ def guess_key(guess: Guess) -> None:
         if not _may_be_key(guess, path, reads, writes):
             continue
         keys = guess.reading.fields("key")
-        agrees, chance = _agreement(guess, path, reads)
+        agrees = _agreement(guess, path, reads)
         is_named = KEY_SPACE.fits(path) or (not keys and LIKE_KEY.fits(path))
         # In a short log, the one read that is the violation is a large share.
         is_contradicted = sum(agrees) < MIN_AGREEMENT * len(agrees) and agrees.count(False) > 1
         if is_contradicted and not KEY.fits(path):
             continue
-        is_asked = not keys and vocabulary.side(path) == "request" and chance < 1
-        if is_named or is_asked or (not keys and chance < MAX_CHANCE and not _follows_client(guess, path)):
+        if is_named:
             guess.assign([path], "key")
             guess.remarks += (
                 [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
             )
-            if not all(agrees) and chance >= MAX_CHANCE and not KEY.fits(path):
+            if not all(agrees) and not KEY.fits(path):
                 guess.questions.append(_whether_it_is_no_key(guess, path, keys))
-        else:
+        elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
             guess.questions.append(_whether_it_is_a_key(guess, path, keys))
+
+
+def _changes_with_every_write(guess: Guess, path: str, writes: Sequence[GuessedCall]) -> bool:
+    """Return whether a field would give each write a key of its own, so that no read could be stale."""
+    keys, values = guess.reading.fields("key"), guess.asked(path, writes)
+    if not keys and len(writes) <= 2 and all(type(each) is str for each in values):
+        return False  # the least example of a log with two keys
+    columns = [guess.table.words(each) for each in (*keys, path)]
+    return len({tuple(words[call.request] for words in columns) for call in writes}) == len(writes)
 
 
 def _whether_it_is_a_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
@@ -84,7 +90,8 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: S
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
     read, written = guess.asked(path, reads), guess.asked(path, writes)
-    if not all(type(each) in (str, int) for each in (*read, *written)):
+    is_version = not VERSIONS.isdisjoint(vocabulary.parts(path)) or vocabulary.REVISION.exactly(path)
+    if is_version or not all(type(each) in (str, int) for each in (*read, *written)):
         return False
     if are_flags((*read, *written)) and not KEY.fits(path):
         return False
@@ -99,36 +106,23 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: S
     return len(different) > 1 and not set(read).isdisjoint(written) and not is_other
 
 
-def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> tuple[list[bool], float]:
-    """Return whether each read value was written with the same value of a field, and the chance of that."""
+def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> list[bool]:
+    """Return whether each read value was written with the same value of a field."""
     reading, column = guess.reading, guess.table.column(path)
     keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
     places: dict[Any, set[Any]] = defaultdict(set)
-    shares: dict[Any, Counter[Any]] = defaultdict(Counter)
     for call in guess.of_kind(*WRITES):
-        shares[keys[call.request]][column[call.request]] += 1
         for value in _values_of(guess, "argument", call):
             places[keys[call.request], value].add(column[call.request])
-    agrees, chances = [], {}
-    for call in reads:
-        key = keys[call.request]
-        for value in _values_of(guess, "result", call):
-            if found := places.get((key, value)):
-                agrees.append(column[call.request] in found)
-                chances[key, value] = sum(shares[key][each] for each in found) / shares[key].total()
-    return agrees, prod(chances.values())
+    return [
+        column[call.request] in found
+        for call in reads
+        for value in _values_of(guess, "result", call)
+        if (found := places.get((keys[call.request], value)))
+    ]
 
 
 def _values_of(guess: Guess, role: str, call: GuessedCall) -> Collection[Any]:
     number = call.answer if role == "result" else call.request
     paths = guess.fields_of(role, call.function)
     return () if number is None else tokens(guess.table.column(path)[number] for path in paths)
-
-
-def _follows_client(guess: Guess, path: str) -> bool:
-    """Return whether each client keeps to one value of a field, as it keeps to one node."""
-    clients = [guess.table.words(each) for each in guess.reading.fields("client")[:1]]
-    pairs = {
-        pair for words in clients for pair in zip(words, guess.table.words(path), strict=True) if pair[1]
-    }
-    return bool(pairs) and len(pairs) == len({client for client, _ in pairs})

@@ -3,9 +3,7 @@
 A word that is not understood gets the meaning `error`, under which the operation may or may not have
 happened. That invents no violation. It could hide one, so such a word also gets a `Question`.
 
-Whether a cas matched, and whether a read found a value, is taken from the data if they are clear and no other
-field tells it. A remark says so. A flag may be spelled `true`, `True`, `TRUE`, `t`, `yes` or 1. Writes are
-never dropped on such evidence alone, because writes that vanish may be the bug.
+A flag may be spelled `true`, `True`, `TRUE`, `t`, `yes` or 1.
 
 An error such as `key not found`, or the status 404, means that a read found no value; `--null null` says that
 it doesn't. A timeout or a lost connection means that the outcome is unknown, and so does a bare `"ok": false`
@@ -19,15 +17,14 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from . import vocabulary
-from .effects import token
 from .guess_flags import NO, YES, read_count, read_flag
 from .guess_results import written_values
 from .reading import ANY, SKIP, Alternative, Choice, Question
-from .records import is_empty
+from .records import is_empty, token
 from .vocabulary import COUNT, ERROR, FLAGS, STATUS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from .guess import Guess
 
@@ -132,7 +129,7 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
             return False
         meanings = {word: vocabulary.meaning_of_status(word) for word in words}
         # An answer about one word of this field must not change how its other words are read.
-        if not _is_renamed(guess, path) or _is_flag(guess, path):
+        if not guess.is_renamed(path) or _is_flag(guess, path):
             meanings = {word: guess.stated_meaning(path, word) or meanings[word] for word in words}
         if all(word.isdigit() for word in words) and not STATUS.fits(path):
             return words.keys() <= vocabulary.USUAL_HTTP and "200" in words and len(words) > 1
@@ -152,21 +149,13 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
     return list(dict.fromkeys([*stated, *found]))
 
 
-def _is_renamed(guess: Guess, path: str) -> bool:
-    """Return whether the user has given a meaning to a word of a field by naming both."""
-    names = (path, vocabulary.last_name(path))
-    return any(f":{spelling}".count(f":{name}:") for spelling in guess.names.words for name in names)
-
-
 def _read_statuses(guess: Guess, path: str) -> None:
     counts = Counter(filter(None, guess.table.words(path)))
     known = {word: guess.reading.meaning(path, word) or _status(guess, path, word) for word in counts}
     for word in [word for word, meaning in known.items() if meaning is None]:
         is_no_response = word in ("0", "-1") and "200" in counts  # as HTTP clients log it
         known[word] = "error" if is_no_response else "ok" if _marks_values(guess, path, word) else None
-    if "ok" not in known.values():  # most operations succeed
-        usual = max((word for word in counts if known[word] is None), key=counts.__getitem__, default=None)
-        known |= {} if usual is None or not _is_usual(guess, usual, counts) else {usual: "ok"}
+    known |= dict.fromkeys(_word_of_success(guess, path, known), "ok")
     is_event = path in guess.reading.fields("event")
     for word, meaning in known.items():
         # In a whole operation, "invoke" is the last that was heard of it.
@@ -190,8 +179,18 @@ def _marks_values(guess: Guess, path: str, word: str) -> bool:
     return any(not any(map(is_empty, guess.answered(each, marked))) for each in results)
 
 
-def _is_usual(guess: Guess, word: str, counts: Counter[str]) -> bool:
-    return word == "0" or guess.has_events or 2 * counts[word] > counts.total()
+def _word_of_success(guess: Guess, path: str, known: Mapping[str, str | None]) -> list[str]:
+    """Return the unfamiliar word that all reads with a value have, or else the code 0, or the only word."""
+    unfamiliar = [word for word, meaning in known.items() if meaning is None]
+    if not unfamiliar:
+        return []
+    with_values = guess.words_of_found_values(path, guess.of_kind("read"))
+    with_values = {word for word in with_values if word and known[word] != "invoke"}
+    if len(with_values) == 1:
+        return [word for word in unfamiliar if word in with_values]
+    if "ok" in known.values():
+        return []
+    return ["0"] if "0" in unfamiliar else unfamiliar if len(unfamiliar) == 1 else []
 
 
 def _status(guess: Guess, path: str, word: str) -> str | None:
@@ -430,7 +429,7 @@ def _read_renamed(guess: Guess) -> None:
                 for word in filter(str.isdigit, guess.words_of(path, calls)):
                     if meaning := guess.names.words.get(f"{function}:{guess.table.short_name(path)}:{word}"):
                         guess.mean(path, word, meaning, function)
-            if is_outcome or (guess.is_free(path, function) and _is_renamed(guess, path)):
+            if is_outcome or (guess.is_free(path, function) and guess.is_renamed(path)):
                 guess.assign([] if is_outcome else [path], "outcome", function)
                 for word in guess.words_of(path, calls):
                     if guess.reading.meaning(path, word, function) is None:

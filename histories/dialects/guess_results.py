@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
-from .effects import tokens
 from .guess_arguments import is_envelope, value_fields
-from .records import are_flags
+from .records import are_flags, tokens
 from .vocabulary import BOOKKEEPING, LIKE_KEY, RESULT, VALUE, WRITES
 
 if TYPE_CHECKING:
@@ -43,10 +42,7 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
         return _result_of_reads(guess, calls, [*named, *shared], free)
     if vocabulary.kind_of(function) == "cas":  # it may say whether it matched where reads have their value
         named += [path for path in free if RESULT.fits(path) and _holds_flags(guess, path, calls)]
-        if guess.reading.fields("expected", function):  # what else it returns is named as unread
-            guess.assign(
-                guess.first(named, lambda path: _is_compared(guess, path, function)), "compared", function
-            )
+        if guess.reading.fields("expected", function):  # what else it returns is asked about
             named = [path for path in named if _tells_match(guess, path, calls)]
     chosen = guess.first(named, lambda path: _is_result(guess, path, function))
     arguments = guess.reading.fields("expected", function) + guess.reading.fields("argument", function)
@@ -59,22 +55,6 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
 
 def _holds_flags(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
     return are_flags(guess.answered(path, calls))
-
-
-def _is_compared(guess: Guess, path: str, function: str) -> bool:
-    """Return whether a cas answers with the value that it found, and has no flag for whether it matched."""
-    calls = guess.calls[function]
-    flags = (vocabulary.FLAGS["applied"], vocabulary.FLAGS["success"], vocabulary.COUNT)
-    found, expected = (
-        guess.answered(path, calls),
-        guess.asked(guess.reading.fields("expected", function)[0], calls),
-    )
-    if any(hint.fits(each) for each in guess.free() for hint in flags) or all(
-        each in (None, 0, 1) for each in found
-    ):
-        return False
-    matches = any(one is not None and one == other for one, other in zip(found, expected, strict=True))
-    return matches and tokens(found) <= written_values(guess)
 
 
 def _tells_match(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:

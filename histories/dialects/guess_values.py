@@ -1,7 +1,7 @@
 """The second step of a guess: the key, the argument and the result of each function.
 
-Names come first. Where they say nothing, the data do: reads return what writes were given, a cas expects
-what others wrote, and a value is read under the key that it was written under.
+Names come first. Where they say nothing, the result of a read and the expected value of a cas are the fields
+that hold the same sort of values as writes are given, whenever those were written.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from itertools import product
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
-from .effects import token, tokens
 from .guess_arguments import (
     guess_arguments,
     has_role,
@@ -22,7 +21,7 @@ from .guess_arguments import (
 from .guess_keys import guess_key
 from .guess_results import result_fields, writes_have
 from .reading import ANY, PUT_IF_ABSENT, VERSIONED_PUT, Alternative, Choice, Question
-from .records import is_empty
+from .records import is_empty, token, tokens
 from .vocabulary import EXPECTED, KEY, NEW, RESULT, WRITES
 
 if TYPE_CHECKING:

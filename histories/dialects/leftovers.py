@@ -1,8 +1,9 @@
-"""The last step of a guess: what the reading leaves unexplained. No verdict is given while anything is.
+"""What a guessed reading leaves unexplained. No verdict is given while anything is.
 
 A field is explained if it has a role, or if it can't bear on the verdict:
 
 - it is the same throughout, or its name says who answered, when or how fast (`vocabulary.is_harmless`);
+- it is a time between the start and the end of each operation;
 - it numbers the operations, repeats a field that has a role, or is a revision that never goes back;
 - it has one word for all successful operations, and others only in timeouts or as a failure's message.
 
@@ -12,39 +13,58 @@ refusal for a bug, as soon as a log is written in a style that nobody has though
 Each other field gets a `Question` that is *required*: only the user can settle it. Errors get an ordinary
 one, which withholds a pass if it wouldn't hold with those errors as refusals.
 
-A file in the native format needs no guess, so its further fields are only weighed (`questions.py`).
+A file in the native format is asked only about the fields that are no notes (`further_fields.py`).
 """
 
 from __future__ import annotations
 
+from itertools import chain
 from math import inf
 from typing import TYPE_CHECKING
 
 from ..conventions import is_acknowledgement
+from ..unread import NATIVE_FIELDS
 from . import vocabulary
-from .effects import tokens
 from .guess_flags import NO, YES
 from .guess_results import written_values
-from .guess_times import NUMBER, intervals, overlaps
-from .questions import MAX_WORDS, alternative_for, is_named_like_outcome, kind_of_call
-from .reading import ANY, Alternative, Choice, Question
-from .records import word_of
+from .guess_times import NUMBER
+from .questions import (
+    alternative_for,
+    ask_for_token,
+    ask_for_wrapped_result,
+    ignoring,
+    is_named_like_outcome,
+    offers,
+    refusal_of,
+)
+from .reading import ANY, SKIP, Alternative, Choice, Question
+from .records import tokens, word_of
 from .translation import Outcomes, whole_objects
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from .guess import Guess, GuessedCall
 
 ANSWERED = ("ok", "absent", "mismatch")
-MAX_OFFERED_WORDS = 3
-"""If a field has more words, it is offered as an outcome as a whole, and not word by word."""
 MAX_NAMED_ERRORS = 6
 """If a field has more different errors, they are asked about together."""
 
 
 def ask_about_leftovers(guess: Guess) -> None:
     """Add a question for each field that is not explained, and for the errors that may be refusals."""
+    for function, calls in guess.calls.items():
+        if vocabulary.plain(function) in ("acquire", "lock") and not guess.reading.fields("result", function):
+            ask_for_token(guess, function, calls)
+        elif vocabulary.kind_of(function) == "read" and guess.known_functions and not guess.is_native:
+            ask_for_wrapped_result(guess, function, calls)
+    # A field that was asked about as a part of the key may since have turned out to be an outcome.
+    outcomes = {
+        path for path, roles in guess.reading.roles.items() if {"outcome", "error"} & {*roles.values()}
+    }
+    guess.questions[:] = [
+        each for each in guess.questions if not (each.assumed.ignored and each.path in outcomes)
+    ]
     if not guess.is_native:
         _set_reports_aside(guess)
     leftovers = _Leftovers(guess)
@@ -55,6 +75,23 @@ def ask_about_leftovers(guess: Guess) -> None:
             suspected = [one for each in earlier for one in each.alternatives]
             guess.questions.append(leftovers.question(path, functions, suspected))
     guess.questions += leftovers.possible_refusals()
+    if guess.is_native:
+        guess.questions += [*leftovers.unread_flags(), *_contradictions(guess)]
+
+
+def _contradictions(guess: Guess) -> Iterator[Question]:
+    """Yield a question for each word of a further field that would overrule the type of a native entry."""
+    for path, words in guess.reading.outcomes.items():
+        name = guess.table.short_name(path)
+        for word, meanings in words.items() if path not in ("type", *guess.stated) else ():
+            guessed = {
+                each for function, each in meanings.items() if not guess.stated_meaning(path, word, function)
+            }
+            is_mapped = any(path in paths for paths in guess.mapped.values())
+            if guessed & {"info", "error", "fail", SKIP} and not is_mapped:
+                assumed = Choice(words=((f"{name}:{word}", "fail" if "fail" in guessed else "info"),))
+                stands = Alternative(f"the type holds, whatever {name} says", Choice(ignored=(name,)))
+                yield Question(path, assumed, (stands,))
 
 
 def _set_reports_aside(guess: Guess) -> None:
@@ -91,28 +128,6 @@ def ask_about_results(guess: Guess, dropped: Collection[str]) -> Iterator[Questi
         ]
         if len(set(map(word_of, answers))) > 1 or not tokens(answers).isdisjoint(written_values(guess)):
             yield _Leftovers(guess).question(path, having, ())
-
-
-def _ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
-    """Return the options that ignore a field in some functions, and leave it its roles in the others."""
-    name = guess.table.short_name(path)
-    return Choice(
-        ignored=tuple(f"{each}:{name}" for each in functions) if guess.reading.roles.get(path) else (name,)
-    )
-
-
-def _meanings_of_answer(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-    """Yield the roles that would check what writes answer in a field, as far as its values fit them."""
-    name = guess.table.short_name(path)
-    for function in functions:
-        kind, subject = vocabulary.kind_of(function), vocabulary.with_article(function)
-        answers = [each for each in guess.answered(path, guess.calls[function]) if each is not None]
-        previous = Choice(fields=(("previous", name),))
-        if kind == "add" and answers and all(type(each) is int for each in answers):
-            yield Alternative(f"{name} is the total after {subject}", Choice(fields=(("total", name),)))
-            yield Alternative(f"{name} is the total before {subject}", previous)
-        elif kind in ("write", "delete", "cas") and not tokens(answers).isdisjoint(written_values(guess)):
-            yield Alternative(f"{name} is the value that {subject} found", previous)
 
 
 class _Leftovers:
@@ -170,6 +185,11 @@ class _Leftovers:
             return not (used <= set(NO) and is_named_like_outcome(path))
         if vocabulary.REVISION.exactly(path):
             return self._advances_with_time(path)
+        stamps = zip(calls, self._guess.asked(path, calls), strict=True)
+        if not self._guess.has_events and all(
+            type(stamp) in NUMBER and call.start <= stamp <= call.end for call, stamp in stamps
+        ):
+            return True
         clients = self._table.first_of(self._reading.fields("client"))
         numbers = {(str(clients[call.request]), words[call.request]) for call in calls}
         return vocabulary.is_serial_number(path) and len(numbers) == len(calls)
@@ -199,7 +219,8 @@ class _Leftovers:
         values = [*guess.asked(path, calls), *guess.answered(path, calls)]
         if all(each in (None, "", [], {}) for each in values):
             return False
-        if not any(values) and self._reading.roles.get(path):
+        is_for_reads = vocabulary.kind_of(function) == "read" and vocabulary.FLAGS["found"].fits(path)
+        if not any(values) and self._reading.roles.get(path) and not is_for_reads:
             return False  # Go writes the zero values of other functions' fields
         if self._is_repetition(path, function):
             return False
@@ -249,16 +270,7 @@ class _Leftovers:
 
     def _words_of_found_values(self, path: str) -> set[str]:
         """Return the words that a field has in the reads that returned a value."""
-        words = self._table.words(path)
-        return {
-            words[number]
-            for function, calls in self._answered.items()
-            if vocabulary.kind_of(function) == "read"
-            for call in calls
-            if self._guess.value_of("result", call)
-            for number in (call.request, call.answer)
-            if number is not None
-        }
+        return self._guess.words_of_found_values(path, chain.from_iterable(self._answered.values()))
 
     def _says_no_more(self, path: str, call: GuessedCall) -> bool:
         """Return whether a field can't change an outcome: the call timed out, or it says why that failed."""
@@ -300,77 +312,30 @@ class _Leftovers:
 
     def question(self, path: str, functions: Sequence[str], suspected: Sequence[Alternative]) -> Question:
         """Return the question about an unexplained field. `suspected` are meanings that earlier steps saw."""
-        answers = [*suspected, *_meanings_of_answer(self._guess, path, functions)]
-        is_data = len(answers) > len(suspected) or self._may_be_client(path)
-        if not is_data or set(self._table.words(path)) <= {"", *NO, *YES}:
-            answers += self._meanings_of_words(path, functions)
-        name = self._table.short_name(path)
-        answers += [
-            Alternative(f"{name} is the {words}", Choice(fields=((role, name),)))
-            for role, words, fits in (
-                ("process", "client", self._may_be_client),
-                ("time", "time", self._may_be_time),
-                ("value", "value", self._may_be_value),
-            )
-            if fits(path)
-        ]
-        if not answers:
-            answers = [
-                Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))
-            ]
-        distinct = {each.choice: each for each in reversed(answers)}
-        offered = tuple(each for each in answers if distinct[each.choice] is each)
-        return Question(path, _ignoring(self._guess, path, functions), offered, is_required=True)
-
-    def _repeats(self, path: str) -> bool:
-        return 2 * len(set(self._table.words(path))) <= len(self._table.records)
-
-    def _may_be_value(self, path: str) -> bool:
-        """Return whether a field of every write varies more than the one that the data made their value."""
-        guess, writes = self._guess, self._guess.of_kind("write", "insert")
-        chosen = self._reading.fields("argument", writes[0].function) if writes else []
-        if not chosen or vocabulary.VALUE.fits(chosen[0]) or chosen[0] in guess.stated:
-            return False
-        own = guess.asked(path, writes)
-        return None not in own and len(tokens(own)) > len(tokens(guess.asked(chosen[0], writes)))
-
-    def _may_be_time(self, path: str) -> bool:
-        if not self._guess.has_events or self._reading.fields("time"):
-            return False
-        return all(type(each) in NUMBER for each in self._table.stamps(path)) and not self._repeats(path)
-
-    def _may_be_client(self, path: str) -> bool:
-        words = self._table.words(path)
-        if self._reading.fields("client") or not all(words) or not self._repeats(path):
-            return False
-        return not overlaps(words, intervals(self._table, self._reading))
-
-    def _meanings_of_words(self, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-        """Yield what each word of a field with few words may say about the calls that have it."""
         guess, words = self._guess, self._table.words(path)
-        groups: dict[tuple[str, str], list[GuessedCall]] = {}
-        for function in functions:
-            answered = set(self._answered[function])
-            for call in guess.calls[function]:
-                word = "" if call.answer is None else words[call.answer]
-                is_open = call in answered or (word and not self._says_no_more(path, call))
-                if is_open and not guess.stated_meaning(path, word, function):
-                    groups.setdefault((kind_of_call(guess, function), word), []).append(call)
-        successes = self._words_of_found_values(path)
-        successes -= (
-            {"", *NO} if len(successes) == 1 else set()
-        )  # Go's zero value, if reads don't use the field
-        doubtful = {
-            word for _, word in groups if word not in successes and vocabulary.meaning_of_status(word) != "ok"
-        }
-        has_few_words = len(doubtful) <= MAX_OFFERED_WORDS and len({word for _, word in groups}) <= MAX_WORDS
-        rarest_first = sorted(groups.items(), key=lambda group: (len(group[1]), group[0]))
-        for (kind, word), calls in rarest_first if has_few_words else ():
-            has_values = kind == "read" and any(guess.value_of("result", call) for call in calls)
-            is_omitted = not word and not any((kind, each) in groups for each in YES)
-            if word in doubtful and not has_values and not is_omitted:
-                for meaning in ({"read": "absent", "cas": "mismatch"}.get(kind, "fail"), "info"):
-                    yield alternative_for(guess, path, word, meaning, calls)
+        answered = {call for function in functions for call in self._answered[function]}
+        calls = [
+            call
+            for function in functions
+            for call in guess.calls[function]
+            if call in answered
+            or (call.answer is not None and words[call.answer] and not self._says_no_more(path, call))
+        ]
+        answers = (*suspected, *offers(guess, path, functions, calls, self._words_of_found_values(path)))
+        return Question(path, ignoring(guess, path, functions), answers, is_required=True)
+
+    def unread_flags(self) -> Iterator[Question]:
+        """Yield a question for each field of a native log that is no note, and says no to some writes."""
+        guess = self._guess
+        for function, calls in self._answered.items():
+            for path in guess.free(None, function) if vocabulary.kind_of(function) != "read" else ():
+                words = guess.words_of(path, calls).keys()
+                is_flag = words <= {"", *NO, *YES} and not (
+                    vocabulary.is_harmless(path) or path in NATIVE_FIELDS
+                )
+                for word in sorted(words & set(NO)) if is_flag else ():
+                    refused = alternative_for(guess, path, word, refusal_of(guess, function), calls)
+                    yield Question(path, ignoring(guess, path, [function]), (refused,))
 
     def possible_refusals(self) -> Iterator[Question]:
         """Yield a question for each error of a write that may be a refusal, and is not asked about yet."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..builder import EXAMPLE_ENTRY, HistoryBuilder
-from ..errors import HistoryError, NoHistoryError
+from ..errors import HOW_TO_CONVERT, HistoryError, NoHistoryError
 from ..history import NEVER, NO_TIME, OK, STATUSES
 from ..time_order import by_time
 from .guess import Guess
@@ -14,20 +14,20 @@ from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
-from .questions import find_questions
 from .reading import ANY
 from .records import LogRecord, Table
+from .skipped import ask_about_skipped
 from .stated import account_for_stated
 from .translation import Translation
 from .vocabulary import kind_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
     from ..history import History
     from ..keys import Keyed
     from ..readers.names import Names
-    from .reading import Choice, Question
+    from .reading import Alternative, Choice, Question
 
 
 class Log:
@@ -52,19 +52,28 @@ class Log:
             guess_values(guess)
             guess_outcomes(guess)
             guess.apply_options_by_function()
-            find_questions(guess)
             ask_about_leftovers(guess)
+            ask_about_skipped(guess)
         self.reading = guess.reading
-        self.questions = [
-            each
-            for each in guess.questions
-            if each.alternatives and not (each.assumed.ignored and ANY in names.ignored)
-        ]
+        self.questions = self._still_open(guess.questions)
         self.functions, self.is_native = list(guess.calls), guess.is_native
         self.records_by_process: dict[int, list[list[int]]] = {}
         """That of `Translation`, once the history is made."""
         if names.reading is not None or names.words:
             account_for_stated(guess)
+
+    def _still_open(self, questions: Iterable[Question]) -> list[Question]:
+        """Return the questions that the options leave open, with each answer once, unless it was given."""
+        found = []
+        for question in questions:
+            answers: dict[Choice, Alternative] = {}
+            for each in question.alternatives:
+                if not self.names.has(each.choice):
+                    answers.setdefault(each.choice, each)
+            is_ignored = question.assumed.ignored and ANY in self.names.ignored
+            if (answers or question.is_required) and not is_ignored:
+                found.append(question._replace(alternatives=tuple(answers.values())))
+        return found
 
     @property
     def unknown_functions(self) -> list[str]:
@@ -81,15 +90,17 @@ class Log:
 
     def questions_about_results(self, dropped: Collection[str]) -> list[Question]:
         """Return the questions about the unchecked results of some functions, named as models name them."""
-        guess = self._guess
-        return [] if guess.is_native or ANY in self.names.ignored else list(ask_about_results(guess, dropped))
+        return [] if self.is_native else self._still_open(ask_about_results(self._guess, dropped))
 
     def has_dates(self, path: str) -> bool:
         return any(isinstance(each, str | dict) and each for each in self.table.column(path))
 
     def choosing(self, choice: Choice) -> Log:
         """Return the log as it is read with the options of a choice too."""
-        names = self.names.choosing(choice)
+        return self.with_names(self.names.choosing(choice))
+
+    def with_names(self, names: Names) -> Log:
+        """Return the log as it is read with other options."""
         return Log(
             self.source,
             self.table,
@@ -135,7 +146,9 @@ class Log:
             # Many other files, such as a package manifest, have a field with one of our names.
             told = sum(bool(guess.reading.fields(role)) for role in ("client", "function", "start", "event"))
             kind = HistoryError if told > 1 else NoHistoryError
-            raise kind(record.source, record.line, f"{said}. The fields are {guess.listed}. {more}")
+            raise kind(
+                record.source, record.line, f"{said}. The fields are {guess.listed}. {more}. {HOW_TO_CONVERT}"
+            )
 
 
 def table_of(history: History) -> Table:

@@ -69,6 +69,17 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
     }
 
 
+def quoted_in_any_format(history: History, positions: Sequence[int]) -> list[str]:
+    """Return the lines of those operations in one list, also if the file is in the native format."""
+    if found := quoted(history, positions):
+        return list(dict.fromkeys(line for lines in found.values() for line in lines))
+    if history.lines is None or history.format not in OF_LINES:
+        return []
+    ends = (history.complete[bisect_left(history.invoke, each)] for each in positions)
+    numbers = {history.lines[each] for each in (*positions, *ends) if 0 <= each < history.lines.count}
+    return [f"{number}: {text[:MAX_CHARS]}" for number, text in _lines_of(history.source, numbers).items()]
+
+
 def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:
     """Return some lines of a file; none of a pipe, which can't be read again."""
     found: dict[int, str] = {}

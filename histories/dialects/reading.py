@@ -87,6 +87,23 @@ class Reading:
         listed = _for(words.get(word, {}), function)
         return listed or (_for(words.get(ANY, {}), function) if word else None)
 
+    def summary(self) -> dict[str, str]:
+        """Return the role of each field, and the meaning of each FIELD:WORD that states an outcome."""
+        meanings = {
+            f"{path}:{word}": by_function
+            for path, words in self.outcomes.items()
+            for word, by_function in words.items()
+            if set(by_function.values()) != {"error"}  # the default, and each message may differ
+        }
+        described = {name: _described(each) for name, each in (self.roles | meanings).items() if each}
+        return self.functions | described
+
+
+def _described(by_function: Mapping[str, str]) -> str:
+    if len(words := set(by_function.values())) == 1:
+        return words.pop()
+    return " and ".join(f"{word} of {function}" for function, word in by_function.items())
+
 
 def _for(by_function: Mapping[str, str], function: str) -> str | None:
     return by_function.get(function) or by_function.get(ANY)
@@ -136,3 +153,7 @@ class Question(NamedTuple):
     alternatives: tuple[Alternative, ...]
     is_required: bool = False
     """Whether no verdict is given without an answer. Otherwise none is given that an alternative reverses."""
+    subject: str = ""
+    """What was not understood, if that is not the field as a whole."""
+    advice: str = ""
+    """Without alternatives, a sentence that begins with "If" and takes the place of "convert the log"."""

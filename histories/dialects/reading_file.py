@@ -179,7 +179,8 @@ def _fields(log: Log) -> Iterator[str]:
             if question.path == path
             for each in question.alternatives
         ]
-        comment = f"  # open: perhaps {printable(doubts[0])}; this line says no" if doubts else ""
+        doubt = printable(doubts[0]) if doubts else "it bears on the verdict"
+        comment = f"  # open: perhaps {doubt}; this line says no" if _mark(log, path) else ""
         value = _value(roles if roles and ANY in roles else own or {ANY: "none"})
         yield f"{_mark(log, path)}{_key(path)} = {value}{comment}"
 

@@ -18,12 +18,12 @@ from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import HistoryError
-from ..keys import whole
+from ..keys import identity, whole
 from ..readers.times import Times, is_infinite
 from . import vocabulary
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 MAX_DEPTH, MAX_MEMBERS, MAX_ARGUMENTS = 4, 40, 5
 """A deeper or larger object, or a longer list, is a value and is not opened."""
@@ -109,6 +109,26 @@ def are_flags(values: Iterable[Any]) -> bool:
 def is_empty(value: Any) -> bool:
     """Return whether a value is missing, or is the zero value that Go writes for an unused field."""
     return not value
+
+
+def token(value: Any) -> Any:
+    """Return a hashable stand-in for a value, the same for a number and its text."""
+    return value if type(value) is str else str(value) if type(value) is int else identity(value)
+
+
+def leaves(value: Any) -> Iterator[Any]:
+    if isinstance(value, list):
+        for each in value:
+            yield from leaves(each)
+    else:
+        yield value
+
+
+def tokens(values: Iterable[Any]) -> set[Any]:
+    """Return the stand-ins of the values, and of the elements of lists, that are not empty."""
+    return {
+        token(leaf) for each in values for leaf in leaves(each) if not is_empty(leaf) and leaf is not True
+    }
 
 
 class Table:

@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..builder import FINAL_MARKS, NEMESIS, show
-from ..errors import Convention, Doubt
+from ..errors import HOW_TO_CONVERT, Convention, Doubt
 from ..history import LAST
 from ..readers.clients import Clients
 from ..readers.rows import Row
@@ -139,6 +139,7 @@ class Translation:
         events = table.first_of(reading.fields("event"))
         clients = table.first_of(reading.fields("client"))
         has_client = bool(reading.fields("client"))
+        names_both = bool(reading.fields("function-event"))
         invoked: dict[Any, str] = {}
         rows, skipped = [], []
         for number, (record, named) in enumerate(
@@ -146,13 +147,17 @@ class Translation:
         ):
             client = clients[number]
             function = named or invoked.get(word_of(client), "")
+            is_bare = names_both and named != SKIP and not vocabulary.kind_of(named)
+            if is_bare and self._outcomes.of(number, named)[0] != "invoke":  # such as "gave_up"
+                function = invoked.get(word_of(client), named)
             meaning = self._outcomes.of(number, function)[0]
             if client == NEMESIS and not self.is_whole and not vocabulary.kind_of(function):
                 rows.append(Row(number, record.line, {"process": NEMESIS}, {}, function, is_answer=False))
             elif SKIP in (function, meaning) or (not named if self.is_whole else events[number] is None):
                 skipped.append((record, SKIP in (function, meaning)))
             elif client is None and not self.is_whole:
-                raise record.error("no field was recognised as the client (process): use --map process=FIELD")
+                field = reading.fields("client")[0]
+                raise record.error(f"the entry has no {field}, which names the client. {HOW_TO_CONVERT}")
             else:
                 if meaning == "invoke":
                     invoked[word_of(client)] = function
@@ -216,10 +221,12 @@ class Translation:
             if not is_meant and sum(record.fields.get(path) is not None for path in telling) > 1:
                 lacking = self._reading.fields("function" if self.is_whole else "event")[0]
                 if not self._is_log:
-                    raise record.error(f"the entry has no {lacking}, unlike the others")
+                    raise record.error(f"the entry has no {lacking}, unlike the others. {HOW_TO_CONVERT}")
                 return Doubt(
                     f"line {record.line} looks like an operation, but was skipped: it has no {lacking}"
                 )
+        if len(skipped) == 1:
+            return f"line {skipped[0][0].line} was skipped because it is not an operation"
         return f"{len(skipped):,} objects in the log were skipped because they are not operations"
 
     def _events(self, rows: list[Row]) -> Iterator[Entry]:
@@ -343,7 +350,7 @@ class Translation:
             applied = meaning == "ok" or (meaning == "absent" and kind != "cas")
             return {
                 "type": "fail" if is_refused else "ok",
-                "value": result,
+                "value": None if not result and self._says_not_found(record) else result,
                 "applied": applied,
                 ANSWERS_OF: row.function,
             }
@@ -363,6 +370,18 @@ class Translation:
         ):
             result = None  # an echo of the new value, or what was found
         return {"type": "ok", "value": result}
+
+    def _says_not_found(self, record: LogRecord) -> bool:
+        """Return whether a flag says that the key had no value, so that "" or 0 is no previous value."""
+        for path, value in record.fields.items():
+            word = word_of(value)
+            if word in ("false", "0") and vocabulary.FLAGS["found"].fits(path):
+                return True
+            # Go's `ok` is false for a read that found nothing, but also for any cas that compared unequal.
+            is_clear = word and not (vocabulary.FLAGS["success"].fits(path) or vocabulary.COUNT.fits(path))
+            if is_clear and "absent" in self._reading.outcomes.get(path, {}).get(word, {}).values():
+                return True
+        return False
 
 
 def _versioned_answer(version: Any, result: Any, meaning: str, *, is_read: bool) -> dict[str, Any]:

@@ -27,6 +27,8 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.limits import LINE
+
 from ..dialects.vocabulary import means_something
 from ..errors import HistoryError
 from .cells import Cells
@@ -78,6 +80,7 @@ def read_csv(source: Source) -> Iterator[Entry]:
     rows = csv.reader(_lines(source, texts), delimiter=header.separator, strict=True)
     names: list[str] = []
     line = skipped = 0
+    usual_limit = csv.field_size_limit(LINE.most)  # it holds for the whole process, so it is put back
     try:
         for row in rows:
             first, line = line + 1, rows.line_num
@@ -100,6 +103,8 @@ def read_csv(source: Source) -> Iterator[Entry]:
             )
     except csv.Error as error:
         raise HistoryError(source.name, line + 1, f"not a row of a table: {error}") from error
+    finally:
+        csv.field_size_limit(usual_limit)
     source.notes += filter(None, [reader.remark])
     if skipped:
         source.notes.append(f"{skipped:,} lines were skipped because they are not table rows")
@@ -115,7 +120,7 @@ def _quoted(text: str, separator: str, count: int) -> list[bool]:
     """Return for each cell of a row whether it is quoted. The csv module discards that."""
     if '"' not in text:
         return [False] * count
-    cells = re.findall(rf'[{separator}]("(?:[^"]|"")*"|[^{separator}]*)', separator + text)
+    cells = re.findall(rf'[{separator}]("(?:[^"]++|"")*+"|[^{separator}]*)', separator + text)
     return [each.startswith('"') for each in cells]
 
 

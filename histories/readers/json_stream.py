@@ -9,20 +9,19 @@ from __future__ import annotations
 
 import json
 import re
-from contextlib import suppress
-from itertools import chain
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from ..errors import NoHistoryError, StatedInitial
+from ..errors import Doubt, NoHistoryError, OuterFields
 from .json_array import Window, read_element, read_elements
-from .json_lines import STRING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .source import Entry, Source
 
-INITIAL = re.compile(r'(?i)"initial(?:[-_]?(?:value|state))?"\s*:\s*(?=["\d-])')
+SAMPLED_OBJECTS = 100
+"""So many objects of a list of another form are kept, to tell whether it matters."""
 LIST_OF_OBJECTS = re.compile(r'"(?:[^"\\]|\\.)*"|\[\s*\{', re.DOTALL)
 
 
@@ -41,13 +40,13 @@ def read_json_stream(source: Source) -> Iterator[Entry]:
 def read_json_object(source: Source) -> Iterator[Entry]:
     """Yield the elements of the first list of objects inside an object."""
     window, known, skipped = Window(source), None, 0
+    outline: list[str] = []  # the text of the file without its operations
     while True:
         found = next(
             (each for each in LIST_OF_OBJECTS.finditer(window.text, window.start) if each[0][0] == "["), None
         )
         if found is not None:
-            if known is None:
-                _note_initial(source, window.text[window.start : found.start()])
+            outline.append(window.text[window.start : found.start()])
             window.advance(found.start())
             elements = read_elements(window, source)
             first = next(elements)
@@ -55,8 +54,11 @@ def read_json_object(source: Source) -> Iterator[Entry]:
             alike = 2 * len(first.fields.keys() & known) > len(known)  # one may have an error, or no end
             if alike:
                 yield from chain([first], elements)
+                outline.append("[]")
             else:
-                skipped += 1 + sum(1 for _ in elements)
+                sample = [each.fields for each in (first, *islice(elements, SAMPLED_OBJECTS))]
+                outline.append(json.dumps(sample, default=str))
+                skipped += len(sample) + sum(1 for _ in elements)
         elif window.ended:
             break
         else:
@@ -65,17 +67,14 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         raise NoHistoryError(source.name, 1, "the file holds an object without a list of operations in it")
     if skipped:
         source.notes.append(f"{skipped:,} objects in lists of another form were skipped")
+    _note_outer_fields(source, "".join(outline) + window.text[window.start :])
 
 
-def _note_initial(source: Source, head: str) -> None:
-    """Note the initial value, if the outer object states a plain one before its operations.
-
-    A nested member may be any setting, and an object may be one value or a value for each key.
-    """
-    for stated in INITIAL.finditer(head):
-        before = STRING.sub(b"", head[: stated.start()].encode())
-        if before.count(b"{") + before.count(b"[") - before.count(b"}") - before.count(b"]") == 1:
-            with suppress(ValueError):
-                value = json.JSONDecoder().raw_decode(head, stated.end())[0]
-                source.notes.append(StatedInitial.of(json.dumps(value)))
-            return
+def _note_outer_fields(source: Source, outline: str) -> None:
+    try:
+        outer, _ = json.JSONDecoder().raw_decode(outline.lstrip())
+    except (ValueError, RecursionError):
+        source.notes.append(Doubt("the object around the operations is not valid JSON, and was not read"))
+        return
+    if members := {name: value for name, value in outer.items() if value != []}:
+        source.notes.append(OuterFields.of(members))

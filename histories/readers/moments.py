@@ -17,6 +17,8 @@ from collections.abc import Mapping
 from datetime import UTC, date, datetime, timedelta
 from typing import Any
 
+from .json_lines import whole_number
+
 _NUMBER = re.compile(r"-?\d+([.,]\d+)?")
 _BELOW_MICROSECONDS = re.compile(r":\d\d[.,]\d{6}(\d{1,3})")
 _GO = re.compile(r"(.*\d) ([+-]\d{4}) [A-Z]{3,4}( m=[+-][\d.]+)?")
@@ -61,7 +63,7 @@ class Moments:
         if not isinstance(told, str) or not told:
             return told
         if number := _NUMBER.fullmatch(told):
-            return float(told.replace(",", ".")) if number[1] else int(told)
+            return float(told.replace(",", ".")) if number[1] else whole_number(told)
         if go := _GO.fullmatch(told):
             told = go[1] + go[2]
         try:

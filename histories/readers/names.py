@@ -37,6 +37,11 @@ class Names(NamedTuple):
         text = told if isinstance(told, str) else show(told)
         return self.words.get(text, told)
 
+    def has(self, choice: Choice) -> bool:
+        """Return whether all options of a choice are among these."""
+        chosen = self.choosing(choice)
+        return (chosen.fields, chosen.words, {*chosen.ignored}) == (self.fields, self.words, {*self.ignored})
+
     def choosing(self, choice: Choice) -> Names:
         return self._replace(
             fields=joined([*self.fields.items(), *choice.fields]),

@@ -161,7 +161,7 @@ FORMATS = {
 @pytest.mark.parametrize("padding", [0, 500], ids=["small", "scanned"])
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.slow
-def test_a_flag_of_any_name_withholds_the_verdict_until_its_meaning_is_given(form, padding, tmp_path):
+def test_a_listed_flag_withholds_the_verdict_until_its_meaning_is_given(form, padding, tmp_path):
     calls = [*[("write", 1, 1)] * (1 + padding), ("cas", [1, 2], [1, 2], {"won": False}), ("read", None, 2)]
     file = tmp_path / "file"
     file.write_text(FORMATS[form](native(*calls)))
@@ -338,7 +338,7 @@ def test_a_lost_write_is_told_from_one_that_was_never_promised(outcome, words):
     [
         ("index", range(6), False),
         ("nth", [float(each) for each in range(41, 47)], False),
-        ("nth", [0, 0, 0, 3, 0, 0], "unknown"),
+        ("nth", [0, 0, 0, 3, 0, 0], False),
     ],
 )
 def test_a_field_that_only_numbers_the_records_of_a_short_log_casts_no_doubt(field, numbers, valid, tmp_path):

@@ -290,7 +290,9 @@ def test_a_token_beside_the_owner_of_a_lock_may_be_a_fence(tokens, valid):
 @pytest.mark.parametrize(("last", "valid"), [("d", True), ("c", False)])
 def test_a_cas_may_answer_with_the_value_that_it_found(last, valid):
     swaps = [("cas", new, {"old": old, "result": "a"}) for old, new in ("bc", "ad")]
-    assert splitbrain.check(rows(("put", "a"), *swaps, ("get", last))).valid is valid
+    lines = rows(("put", "a"), *swaps, ("get", last))
+    assert "--map previous=result" in splitbrain.check(lines).reason
+    assert splitbrain.check(lines, map={"previous": "result"}).valid is valid
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import splitbrain
 from splitbrain.histories import read_history
 
 FOLDER = Path(__file__).parents[2] / "histories" / "recorded"
@@ -55,6 +56,12 @@ def test_brute_force_confirms_the_recorded_verdict(entry):
         for indices in history.by_key().values()
     )
     assert verdict is entry["valid"]
+
+
+@pytest.mark.parametrize("entry", VERDICTS, ids=lambda entry: entry["file"])
+def test_check_gives_the_recorded_verdict(entry):
+    for model in (None, entry["model"]):
+        assert splitbrain.check(FOLDER / entry["file"], model).valid is entry["valid"]
 
 
 def test_every_recorded_history_has_a_verdict_and_both_verdicts_occur():

@@ -12,7 +12,7 @@ import splitbrain
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.analysis.shown_reading import shown_reading
 
-from .twins import answered, judge, questions_in, write_twin
+from .twins import answered, judge, pasted, questions_in, write_twin
 
 HARD = {
     75: "a flag that another field explains",
@@ -66,6 +66,14 @@ def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
     twin = write_twin(seed, tmp_path)
     assert judge(twin)[0] == "unknown"
     assert answered(twin).valid is twin.valid
+
+
+@pytest.mark.parametrize("place", [0, -1], ids=["first", "last"])
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(MORE, marks=pytest.mark.slow)])
+def test_a_user_who_pastes_any_offer_comes_to_an_end_and_sees_what_it_hid(seeds, place, tmp_path):
+    twins = (write_twin(seed, tmp_path) for seed in seeds)
+    fates = Counter(pasted(twin, place) for twin in twins if judge(twin)[0] == "unknown")
+    assert fates["right"] > 0
 
 
 def test_the_answer_about_one_field_settles_no_other_field(tmp_path):

@@ -23,6 +23,7 @@ from typing import NamedTuple
 import tomlkit
 
 import splitbrain
+from splitbrain.histories.readers.names import joined
 
 BUGS = ("stale read", "lost key", "mismatch applied")
 MADE_UP = 1 / 6
@@ -321,7 +322,7 @@ def questions_in(reason):
         r"(If .*?|Otherwise), use (--.*?)\.(?= If | Otherwise,| As it was|$)", reason
     ):
         answers.append(_pairs(flags))
-        if lead in ("If not", "Otherwise"):
+        if lead.lower().endswith(("if not", "otherwise")):
             questions, answers = [*questions, answers], []
     return questions
 
@@ -342,6 +343,30 @@ def answered(twin):
             missing = _missing_fields(twin, str(error))
             verdict = splitbrain.check(twin.log, **options | {"map": options["map"] | missing})
     return verdict
+
+
+def pasted(twin, place):
+    """Return how a user fares who pastes the answer at one place of each question, true or not.
+
+    Untrue answers may give a wrong verdict. But the questions must end, no option may be offered again, and a
+    pass must show the violation that the answers have removed.
+    """
+    first = verdict = splitbrain.check(twin.log)
+    given = []
+    while verdict.valid == "unknown" and (questions := questions_in(verdict.reason)):
+        offered = [tuple(answer) for question in questions for answer in question]
+        assert len({*offered, *given}) == len(offered) + len(given), (twin, given, verdict.reason)
+        given += [tuple(question[place]) for question in questions]
+        try:
+            verdict = splitbrain.check(twin.log, **_options(given))
+        except (splitbrain.HistoryError, splitbrain.UsageError):
+            return "refused"
+    is_shown = any("explains a violation away" in each for each in verdict.remarks)
+    if verdict.valid is True and first.reason.startswith("The history would be INVALID"):
+        assert is_shown, (twin, given)
+    if verdict.valid in ("unknown", twin.valid):
+        return "unknown" if verdict.valid == "unknown" else "right"
+    return "wrong INVALID" if twin.valid else f"wrong VALID{', with the violation shown' * is_shown}"
 
 
 def _missing_fields(twin, refusal):
@@ -374,6 +399,8 @@ def _options(answers):
     options = {"map": {}, "rename": {}, "ignore": []}
     for flag, text in chain.from_iterable(answers):
         left, _, right = text.rpartition("=")
+        if flag == "--map":  # as the command does with a role that is named twice
+            right = joined([*options["map"].items(), (left, right)])[left]
         options["ignore"].append(text) if flag == "--ignore" else options[flag[2:]].update({left: right})
     return options
 
@@ -424,6 +451,8 @@ if __name__ == "__main__":
                 told = str(error)
             counts[fate] += 1
             counts["right once answered"] += fate == "unknown" and answered(drawn).valid is drawn.valid
+            if fate == "unknown":
+                counts.update([f"first offer: {pasted(drawn, 0)}", f"last offer: {pasted(drawn, -1)}"])
             if fate in ("opposite", "refused") or told:
                 print(number, drawn.valid, fate, said[:200], told)  # noqa: T201
     print(dict(counts))  # noqa: T201

@@ -4,6 +4,7 @@
     false_violations.py   the alternatives to an invalid verdict; `table.py` lists most of them
     hidden_violations.py  the alternatives to a valid verdict
     fields.py             the alternatives to both that come from the open fields of a log
+    explained_away.py     the violation that a pass would have without the user's options
 
 The other modules find evidence in the data, and decide nothing.
 """

@@ -62,7 +62,7 @@ class Alternative(NamedTuple):
 
 def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a case once the alternatives of a source have been tried, and remarks."""
-    case = case._replace(budget=_share_of(case.budget, first))
+    case = case._replace(budget=share_of(case.budget, first))
     survivors, remarks = _Survivors(first), list[str]()
     try:
         for alternative in source(first, case):
@@ -114,7 +114,9 @@ def _under(alternative: Alternative) -> CheckResult | None:
     return result
 
 
-def _share_of(budget: Budget, first: CheckResult) -> Budget:
+def share_of(budget: Budget, first: CheckResult) -> Budget:
+    """Return the budget for the alternatives of one source."""
+
     def clock() -> float:
         return math.inf if budget.ended else time.process_time()
 

@@ -40,7 +40,9 @@ def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternati
     """Yield the alternatives for a history that another tool has written."""
     history, model = case.history, case.model
     is_guessed = not case.options.states_model and not (history.tested and history.tested.model)
-    if is_guessed and (misfit := poor_fit(history, model)):
+    # A field that was not understood is the likelier cause of a poor fit, and is asked about anyway.
+    is_understood = history.log is None or not any(each.is_required for each in history.log.questions)
+    if is_guessed and is_understood and (misfit := poor_fit(history, model)):
         yield Alternative(
             f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
         )

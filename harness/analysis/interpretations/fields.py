@@ -13,10 +13,10 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
 from splitbrain.checkers.values import listed, show_name
-from splitbrain.histories import HistoryError
+from splitbrain.histories import HistoryError, outer_fields
+from splitbrain.histories.dialects.reading import ANY, Choice
 from splitbrain.histories.dialects.reading import Alternative as Answer
-from splitbrain.histories.dialects.reading import Choice
-from splitbrain.histories.errors import DroppedResults
+from splitbrain.histories.errors import CONVERSION_GUIDE, DroppedResults
 from splitbrain.histories.history import OK
 
 from ...errors import UsageError
@@ -47,40 +47,63 @@ def try_other_readings(
 
     `stated` are the caller's options, and `prepare` makes a case of another reading's history.
     """
-    log, remarks = case.history.log, _name_unread(case.history)
-    if log is None:
-        return result, remarks
-    questions = [*log.questions, *log.questions_about_results(_unchecked_functions(case))]
-    if not questions:
+    log, remarks = case.history.log, name_unread(case.history)
+    questions = open_questions(case.history, stated, _unchecked_functions(case) if log else ())
+    if any(each.is_required for each in questions):
+        return withdrawn(result, _unexplained(result, case.history, questions)), []
+    if log is None or not questions:
         return result, remarks
     if result.valid == "unknown":
-        return replace(result, reason=f"{result.reason} {_open_fields(questions)}"), remarks
-    if required := [each for each in questions if each.is_required]:
-        return withdrawn(result, _unexplained(result, log, required, questions)), []
+        return replace(result, reason=f"{result.reason} {_advice(questions, ())}"), remarks
     result, said = reconsider(result, case, partial(_other_readings, log, stated, prepare))
     return result, remarks + said
 
 
+def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[str] = ()) -> list[Question]:
+    """Return all that a file leaves open. `unchecked` are the functions whose results the model ignores."""
+    log, questions = history.log, []
+    if log is not None:
+        dropped = [each.function for each in history.notes if isinstance(each, DroppedResults)]
+        questions = [*log.questions, *log.questions_about_results([*dropped, *unchecked])]
+    if ANY not in stated.ignore:
+        questions += outer_fields.questions(history, is_initial_given=stated.states_initial)
+    return questions
+
+
 def _unchecked_functions(case: HistoryToDecide) -> list[str]:
-    """Return the functions whose results the reader dropped, or a model that nobody chose doesn't look at."""
-    dropped = [each.function for each in case.history.notes if isinstance(each, DroppedResults)]
-    return [*dropped, *(() if case.options.states_model else unjudged_results(case.history, case.model))]
+    """Return the functions whose results a model that nobody chose doesn't look at."""
+    return [] if case.options.states_model else list(unjudged_results(case.history, case.model))
 
 
-def _unexplained(
-    result: CheckResult, log: Log, required: Sequence[Question], questions: Sequence[Question]
-) -> str:
-    """Return the reason of a verdict that is withheld because of fields without a meaning."""
-    names = list(dict.fromkeys(show_name(log.table.short_name(each.path)) for each in required))
-    fields = f"the field {names[0]} was" if len(names) == 1 else f"the fields {listed(names)} were"
-    others = [each for each in questions if not each.is_required and result.valid is True]
-    advice = _advice([*required, *others], ())
+def _unexplained(result: CheckResult, history: History, questions: Sequence[Question]) -> str:
+    """Return the reason of a verdict that is withheld because of fields or words without a meaning."""
+    required = [each for each in questions if each.is_required]
+    others = [each for each in questions if not each.is_required and result.valid is not False]
+    what, advice = _not_understood(history, required), _advice([*required, *others], ())
     if result.valid is True:
-        return f"The history would be VALID, but {fields} not understood, and may show a violation. {advice}"
-    return (
-        f"The history would be INVALID, but {fields} not understood, and may explain the violation."
-        f" {advice} As it was read: {result.reason}"
-    )
+        return f"The history would be VALID, but {what}, and may show a violation. {advice}"
+    if result.valid is False:
+        lead = f"The history would be INVALID, but {what}, and may explain the violation."
+    else:
+        lead = f"The history has no verdict yet, and {what}."
+    return f"{lead} {advice} As it was read: {result.reason}"
+
+
+def asking(history: History, required: Sequence[Question]) -> str:
+    """Return the required questions as they are asked without a verdict."""
+    return f"In {history.source}, {_not_understood(history, required)}. {_advice(required, ())}"
+
+
+def _not_understood(history: History, required: Sequence[Question]) -> str:
+    short_name = str if history.log is None else history.log.table.short_name
+    fields = dict.fromkeys(show_name(short_name(each.path)) for each in required if not each.subject)
+    words = dict.fromkeys(show_name(each.subject) for each in required if each.subject)
+    subjects = [
+        f"the {noun}{'s' * (len(names) > 1)} {listed(list(names))}"
+        for noun, names in (("field", fields), ("word", words))
+        if names
+    ]
+    return f"{' and '.join(subjects)} {'was' if len(fields) + len(words) == 1 else 'were'} not understood"
 
 
 def _other_readings(
@@ -149,8 +172,9 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
     """
     offered: dict[Choice, dict[Choice, str]] = {}
     for question in questions:
+        earlier = {choice for answers in offered.values() for choice in answers}
         offered.setdefault(question.assumed, {}).update(
-            (answer.choice, answer.words) for answer in question.alternatives
+            (answer.choice, answer.words) for answer in question.alternatives if answer.choice not in earlier
         )
     words_asked = {
         _subject(each) for question in questions for each in question.alternatives if each.choice.words
@@ -159,8 +183,22 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
         [(assumed, answers)], named = offered.items(), reversing[0].choice
         others = {choice: f"instead {words}" for choice, words in answers.items() if choice != named}
         return _answers({named: "that is so", **others}, assumed)
-    each_question = (_answers(answers, assumed) for assumed, answers in offered.items())
+    by_assumption = {each.assumed: each for each in questions}
+    each_question = [
+        _answers(answers, assumed) if answers else _without_answers(by_assumption[assumed])
+        for assumed, answers in offered.items()
+    ]
     return " ".join(["Give all the options that apply.", *each_question])
+
+
+def _without_answers(question: Question) -> str:
+    name, flags = show_name(question.subject or question.path), question.assumed.flags
+    if question.alternatives:  # they were offered for another question
+        return f"Otherwise, use {flags}."
+    if question.advice:
+        return f"{question.advice} After that, or if not, use {flags}."
+    convert = f"convert the log, since no option reads it ({CONVERSION_GUIDE})"
+    return f"If {name} bears on the verdict, {convert}. If not, use {flags}."
 
 
 def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> str:
@@ -168,14 +206,7 @@ def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> str:
     return " ".join([*sentences, f"{'Otherwise' if sentences[1:] else 'If not'}, use {assumed.flags}."])
 
 
-def _open_fields(questions: Sequence[Question]) -> str:
-    answers = [
-        " or ".join(f"{one.words} ({one.choice.flags})" for one in each.alternatives) for each in questions
-    ]
-    return f"Open: whether {listed(answers)}."
-
-
-def _name_unread(history: History) -> list[str]:
+def name_unread(history: History, fate: str = "were not checked") -> list[str]:
     """Return a remark that names the fields of completed operations that no model judged."""
     paths: dict[str, None] = {}
     for index, unread in history.unread.items():
@@ -188,4 +219,4 @@ def _name_unread(history: History) -> list[str]:
     names = list(map(show_name, dict.fromkeys(names)))
     if len(names) > MAX_NAMED:
         names[MAX_NAMED:] = [f"{len(names) - MAX_NAMED:,} more"]
-    return [f"These fields were not checked: {listed(names)}."] if names else []
+    return [f"These fields {fate}: {listed(names)}."] if names else []

@@ -70,6 +70,7 @@ from splitbrain.checkers.values import freeze, name_of_key, show
 from splitbrain.histories.history import OK
 from splitbrain.histories.time_order import by_time
 
+from ..options import ANY, parse_initial
 from . import order, outcomes, values
 from .initial_state import InitialState, shown_state, stated_state
 from .joined_runs import joined_runs
@@ -195,6 +196,9 @@ def _null(case: HistoryToDecide) -> Proposal | None:
     word = values.null_word(case.history)
     if word is None:
         return None
+    stated = [parse_initial(text) for text in case.options.initial if text != ANY]
+    if any(value == word for _, value in (*stated, *case.options.initial_values)):
+        return None  # it is a value, which a key began with
     quoted = shlex.quote(word)
     change = partial(values.with_null, word=word)
     return Proposal(f"{quoted} means that there was no value", f"--null {quoted}", change)

@@ -112,7 +112,9 @@ def null_word(history: History) -> str | None:
         return None  # the distinct values are far fewer than the operations
     read = {word for _, found in _accesses(history) if found is not None for word in words(found)}
     if read:
-        read -= {word for wrote, _ in _accesses(history) for word in words(wrote)}
+        written = {word for wrote, _ in _accesses(history) for word in words(wrote)}
+        pieces = tuple(written - {""}) if "append" in history.functions else ()
+        read = {word for word in read - written if not (word.startswith(pieces) and word.endswith(pieces))}
     return read.pop() if len(read) == 1 else None
 
 

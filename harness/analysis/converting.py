@@ -1,0 +1,45 @@
+"""What `convert` asks before it writes. The new file states as a fact whatever was guessed about the old."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.values import name_of_key
+from splitbrain.histories.errors import Doubt
+from splitbrain.histories.outer_fields import initial_values
+
+from ..errors import UsageError
+from .interpretations.fields import asking, name_unread, open_questions
+from .pipeline import check_source
+
+if TYPE_CHECKING:
+    from splitbrain.histories import History
+
+    from .options import CheckOptions
+
+
+def question_before_converting(history: History, options: CheckOptions) -> str | None:
+    """Return what `check` would ask about the reading of a file, if anything."""
+    questions = open_questions(history, options)
+    if required := [each for each in questions if each.is_required]:
+        return asking(history, required)
+    if questions or any(isinstance(each, Doubt) for each in history.notes):
+        with suppress(UsageError):  # no built-in model fits, so no verdict can depend on the answers
+            verdict = check_source(history, options)
+            return verdict.reason if verdict.valid == "unknown" else None
+    return None
+
+
+def what_is_left_out(history: History) -> list[str]:
+    """Return a sentence for the fields that the new file lacks, and one for its initial values."""
+    sentences = name_unread(history, "were left out")
+    values = [
+        json.dumps(value) if key is None else f"{name_of_key(key)}={json.dumps(value)}"
+        for key, value in initial_values(history)
+    ]
+    if flags := " ".join(f"--initial {shlex.quote(each)}" for each in values):
+        sentences.append(f"That format has no initial values, so check it with {flags}")
+    return sentences

@@ -1,0 +1,107 @@
+"""Shows the violation that a pass would have without the user's options.
+
+An offered option is quickly pasted, and may be untrue. So the file is decided again without the options that
+can excuse a violation, in the share of time that any alternative gets. The verdict stays as it is.
+"""
+
+from __future__ import annotations
+
+import shlex
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.budget import BudgetExceeded
+from splitbrain.histories import HistoryError
+from splitbrain.histories.dialects.quoting import quoted_in_any_format
+from splitbrain.histories.dialects.reading import ANY, MEANINGS, Choice
+
+from ...errors import UsageError
+from ..deciding import decide
+from ..loading import interpreted, names_in
+from .engine import share_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.checkers.budget import Budget
+    from splitbrain.checkers.result import CheckResult
+    from splitbrain.histories import History
+
+    from ..options import CheckOptions
+    from .fields import Prepare
+
+FRAME = ("process", "type", "f", "value", "expected", "result", "start", "end", "time", "duration")
+"""The names of `--map` without which a log has no operations to speak of."""
+MAX_QUOTED = 8
+
+
+class _Option(NamedTuple):
+    """An option as it is typed, with its field of `CheckOptions` and what it adds there."""
+
+    flags: str
+    name: str
+    items: tuple[Any, ...] | None = None
+
+
+def explained_away(
+    valid: CheckResult, as_read: History, options: CheckOptions, budget: Budget, prepare: Prepare
+) -> list[str]:
+    """Return remarks that name the options which remove a violation, and quote its lines."""
+    budget = share_of(budget, valid)
+
+    def remarks_without(dropped: Sequence[_Option]) -> list[str]:
+        fewer, history = _without(options, dropped), as_read
+        with suppress(HistoryError, UsageError, BudgetExceeded):
+            budget.check()
+            if history.log is not None and names_in(fewer) != names_in(options):
+                history = history.log.with_names(names_in(fewer)).history()
+            case = prepare(interpreted(history, fewer), fewer, budget)
+            if (result := decide(case)).valid is False:
+                return _remarks(dropped, result, case.history)
+        return []
+
+    given = [*_about_fields(options, has_log=as_read.log is not None), *_about_values(options)]
+    of_all = remarks_without(given) if given else []
+    if not of_all or len(given) == 1:
+        return of_all
+    return [remark for each in given for remark in remarks_without([each])] or of_all
+
+
+def _about_fields(options: CheckOptions, *, has_log: bool) -> Iterator[_Option]:
+    for pair in options.fields:
+        if pair[0] not in FRAME:
+            yield _Option(Choice(fields=(pair,)).flags, "fields", (pair,))
+    for pair in options.words:
+        if pair[1] in MEANINGS and pair[1] != "invoke":
+            yield _Option(Choice(words=(pair,)).flags, "words", (pair,))
+    for field in options.ignore:
+        if has_log and field != ANY:
+            yield _Option(Choice(ignored=(field,)).flags, "ignore", (field,))
+    if options.reading is not None:
+        yield _Option("--reading", "reading")
+
+
+def _about_values(options: CheckOptions) -> Iterator[_Option]:
+    for name, word in options.stated(("null", "numbers", "order")).items():
+        if word not in ("null", "exact", "lines"):  # these confirm the default
+            yield _Option(f"--{name} {shlex.quote(word)}", name)
+    for name, values in options.stated(("initial", "initial_values")).items():
+        yield _Option("--initial", name, values)
+
+
+def _without(options: CheckOptions, dropped: Sequence[_Option]) -> CheckOptions:
+    for _, name, items in dropped:
+        rest: Any = items and tuple(each for each in getattr(options, name) if each not in items)
+        options = replace(options, **{name: rest})
+    return options
+
+
+def _remarks(dropped: Sequence[_Option], invalid: CheckResult, history: History) -> list[str]:
+    operations = invalid.violations[0].evidence.get("operations", ()) if invalid.violations else ()
+    lines = quoted_in_any_format(history, [each["position"] for each in operations])
+    flags = " ".join(each.flags for each in dropped)
+    return [
+        f"This pass rests on {flags}, which explains a violation away: {invalid.reason}",
+        *(f"line {line}" for line in lines[-MAX_QUOTED:]),
+    ]

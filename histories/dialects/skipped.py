@@ -1,0 +1,80 @@
+"""Asks about the records that a guess takes for no operations, if they may be a part of one.
+
+A skipped record is harmless if it lies between an invocation and its completion, as a note on a retry does,
+or if it names neither a function nor a key. It is not if it is the last that was heard of an operation.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..outer_fields import is_named_like_state, question_about_state
+from . import vocabulary
+from .guess_frame import functions_of
+from .questions import PREDICATES, refusal_of
+from .reading import SKIP, Alternative, Choice, Question
+from .records import word_of
+from .translation import Outcomes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .guess import Guess, GuessedCall
+
+
+def ask_about_skipped(guess: Guess) -> None:
+    """Add a question for each word that made such a record be skipped, and for a state in a header."""
+    if guess.is_native:
+        return
+    ended: dict[tuple[str, str], set[str]] = {}
+    for path, word, call in _suspects(guess):
+        if not guess.stated_meaning(path, word) and word not in guess.stated_reading.functions:
+            ended.setdefault((path, word), set()).update([call.function] if call else [])
+    for (path, word), functions in ended.items():
+        refusals = {refusal_of(guess, each) for each in functions}
+        meanings = dict.fromkeys(["ok", *(refusals if len(refusals) == 1 else ()), "fail", "info"])
+        answers = tuple(
+            Alternative(
+                f"an operation that ends with {word} {PREDICATES[each]}", Choice(words=((word, each),))
+            )
+            for each in (meanings if functions else ())
+        )
+        skipped = Choice(words=((word, SKIP),))
+        guess.questions.append(Question(path, skipped, answers, is_required=True, subject=word))
+    asked = {each.path for each in guess.questions}
+    for path in filter(is_named_like_state, guess.free()):
+        has_state = any(each not in (None, "", [], {}) for each in guess.table.column(path))
+        if has_state and path not in asked and not guess.reading.roles.get(path):
+            guess.questions.append(question_about_state(path))
+
+
+def _suspects(guess: Guess) -> Iterator[tuple[str, str, GuessedCall | None]]:
+    """Yield the field and the word of each such record, with the operation that it may end."""
+    table, reading = guess.table, guess.reading
+    meanings = {
+        each for words in reading.outcomes.values() for word in words.values() for each in word.values()
+    }
+    if SKIP not in (*meanings, *reading.functions.values()):
+        return
+    outcomes = Outcomes(table, reading)
+    begun = {call.request: call for calls in guess.calls.values() for call in calls}
+    clients, keys = (list(map(word_of, table.first_of(reading.fields(role)))) for role in ("client", "key"))
+    used_keys = {keys[number] for number in begun} - {""}
+    values = table.first_of({path for each in guess.calls for path in reading.fields("argument", each)})
+    latest: dict[str, GuessedCall] = {}
+    for number, function in enumerate(functions_of(table, reading)):
+        if number in begun:
+            latest[clients[number]] = begun[number]
+        meaning, path, word = outcomes.of(number, function)
+        if function == SKIP:
+            if keys[number] in used_keys:
+                path = reading.fields("function")[0]
+                yield path, table.words(path)[number], None
+        elif meaning == SKIP:
+            call = latest.get(clients[number])
+            if call and call.answer in (None, number):
+                yield path, word, call
+            elif call is None or (call.answer or 0) < number:
+                has_data = keys[number] in used_keys or (call and values[number] is not None)
+                if has_data or vocabulary.kind_of(function):
+                    yield path, word, None
