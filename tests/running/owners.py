@@ -136,7 +136,7 @@ def mariadb(own):
 
 
 def mysql(own):
-    """The replica has the default settings, so it takes writes. Our account has no special right."""
+    """The replica has the default settings, so it takes writes. Our account may list its sources."""
     import pymysql
 
     gtids = ("--gtid-mode=ON", "--enforce-gtid-consistency=ON")

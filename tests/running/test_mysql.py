@@ -1,4 +1,4 @@
-"""MySQL and MariaDB, through an account that has no special right."""
+"""MySQL and MariaDB, through accounts that may list sources at most."""
 
 import pytest
 
@@ -35,6 +35,12 @@ def pair(two_servers):
     replica.ask("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF")
 
 
+def without_rights(server):
+    """Return the URL of an account that may not list the server's sources."""
+    server.ask("SET sql_log_bin = 0; CREATE USER IF NOT EXISTS bob; GRANT ALL ON test.* TO bob")
+    return f"mysql://bob@127.0.0.1:{server.port}/test"
+
+
 def asking(own, url):
     import pymysql
 
@@ -52,17 +58,34 @@ def own_writes(replica):
     ]
 
 
-def test_a_replica_of_mysql_is_known_until_its_source_is_removed(own, pair):
+def roles(server):
+    """Return the kind of answer with the right to list sources, and without it."""
+    with servers(None) as connections:
+        return [
+            type(Replicas().answer(asking(connections, url))) for url in (server.url, without_rights(server))
+        ]
+
+
+def test_a_replica_of_mysql_is_known_until_its_source_is_removed(pair):
     primary, replica = pair
-    replicas, ask = Replicas(), asking(own, replica.url)
-    assert replicas.answer(asking(own, primary.url)) == Absent()
-    assert isinstance(replicas.answer(ask), Present)
+    assert roles(primary) == [Absent, Unknown]
+    assert roles(replica) == [Present, Present]
     replica.ask("STOP REPLICA")
-    assert isinstance(replicas.answer(ask), Present)
+    assert roles(replica) == [Present, Present]
+    replica.ask("RESET REPLICA")
+    assert roles(replica) == [Present, Unknown]
     replica.ask("RESET REPLICA ALL")
-    assert replicas.answer(ask) == Absent()
+    assert roles(replica) == [Absent, Unknown]
     replica.follow(primary, channel="named")
-    assert isinstance(replicas.answer(ask), Present)
+    assert roles(replica) == [Present, Present]
+
+
+def test_a_replica_that_was_reset_gets_no_write(splitbrain, pair):
+    _, replica = pair
+    replica.ask("STOP REPLICA; RESET REPLICA")
+    assert_refused(splitbrain("sql", replica.url), "replica")
+    assert_refused(splitbrain("sql", without_rights(replica)), "maybe-replica")
+    assert not own_writes(replica)
 
 
 def test_a_replica_that_has_lost_its_read_only_is_not_taken_for_promoted(own, pair):
@@ -81,8 +104,10 @@ def test_a_source_of_mariadb_is_seen_or_suspected():
         replicas, ask = Replicas(), asking(of_mariadb, replica.url.replace("ann", "bob"))
         assert isinstance(replicas.answer(ask), Present)
         replica.ask("STOP SLAVE; SET GLOBAL read_only = OFF")
-        assert replicas.answer(ask) == Absent()  # we have seen the promotion
-        assert isinstance(Replicas().answer(ask), Present)
+        assert isinstance(replicas.answer(ask), Present)
+        replica.ask("RESET SLAVE; SET GLOBAL gtid_slave_pos = ''")
+        assert roles(replica) == [Present, Unknown]
+        assert roles(primary) == [Absent, Absent]
         source = f"master_host = '127.0.0.1', master_port = {primary.port}, master_user = 'ann'"
         replica.ask(f"RESET SLAVE ALL; CHANGE MASTER 'named' TO {source}, master_use_gtid = slave_pos")
         assert isinstance(Replicas().answer(ask), Unknown)
@@ -104,11 +129,9 @@ def test_where_we_cannot_tell_only_the_server_that_made_our_tables_gets_writes(s
             return data.replace(b"profiling = 1", b"profiling = 0")
 
         port = proxy(own, server.port, lambda _data: 0, rewrite)
-        return server.url.replace(str(server.port), str(port)) + "?ssl-mode=DISABLED"
+        return without_rights(server).replace(str(server.port), str(port)) + "?ssl-mode=DISABLED"
 
     primary, replica = pair
-    for server in pair:  # after a login with TLS, the server takes one without
-        asking(own, server.url)
     run = ["run", "mariadb", "--at", without_profiles(primary), "--at", without_profiles(replica)]
     assert_refused(splitbrain(*run), "maybe-replica")
     ended = splitbrain(*run, "--accept", "maybe-replica", "--time-limit", 2)

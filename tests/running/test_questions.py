@@ -147,6 +147,8 @@ def test_mysql_and_mariadb(require, kind):
     with servers("nobody") as own:
         server, spoiler = (MariaDB if kind == "mariadb" else MySQL)(own), Spoiler(PermissionError("no"), [])
         server.ask("CREATE USER bob WITH MAX_USER_CONNECTIONS 50; GRANT ALL ON test.* TO bob")
+        if kind == "mysql":  # it has no other proof
+            server.ask("GRANT REPLICATION CLIENT ON *.* TO bob")
         url = f"mysql://bob@127.0.0.1:{server.port}/test"
 
         def inspect(inspection):
@@ -160,7 +162,9 @@ def test_mysql_and_mariadb(require, kind):
 
         table = {
             "read_only": "maybe-replica",
-            "SHOW (ALL SLAVES|REPLICA|SLAVE) STATUS": OTHER_PROOF,
+            "SHOW (ALL SLAVES|REPLICA|SLAVE) STATUS": OTHER_PROOF
+            if kind == "mariadb"
+            else ("maybe-replica", OTHER_PROOF),
             "Slave%running": "maybe-replica" if kind == "mariadb" else ("maybe-replica", OTHER_PROOF),
             "_POS_WAIT": "maybe-replica",
             "SET SESSION profiling": "maybe-replica",
@@ -173,7 +177,11 @@ def test_mysql_and_mariadb(require, kind):
             "SHOW CREATE USER": "quota",
             "SHOW CREATE USER|skip_grant_tables": "quota",
         }
-        table |= {"gtid_slave_pos": "maybe-replica"} if kind == "mariadb" else {"MASTER_POS": OTHER_PROOF}
+        table |= (
+            dict.fromkeys(("gtid_slave_pos", "Com_reset"), "maybe-replica")
+            if kind == "mariadb"
+            else {"MASTER_POS": OTHER_PROOF}
+        )
         assert_outcomes(url, spoiler, inspect, table)
 
 

@@ -152,7 +152,7 @@ MYSQLD = str(MYSQL_PROGRAMS / "mysqld")
 
 
 class MySQL:
-    """MySQL 8 or later. The account `ann` has all rights on the database `test`, and no other."""
+    """MySQL 8 or later. The account `ann` has all rights on the database `test`, and may list sources."""
 
     def __init__(self, own, name="data", *settings):
         self.port, self._socket = free_port(), f"--socket={own.folder}/{name}.socket"
@@ -166,6 +166,7 @@ class MySQL:
         own.start(self.port, MYSQLD, *storage, *options, "--skip-name-resolve", *settings, stop=9)
         until(lambda: subprocess.check_output(self.client("mysql", "-e", "SELECT 1")))
         accounts = f"CREATE USER ann IDENTIFIED BY '{PASSWORD}', copy; GRANT REPLICATION SLAVE ON *.* TO copy"
+        accounts += "; GRANT REPLICATION CLIENT ON *.* TO ann"
         setup = f"SET sql_log_bin = 0; CREATE DATABASE test; {accounts}; GRANT ALL ON test.* TO ann"
         subprocess.run(self.client("mysql", "-e", setup), check=True)
         self.url = f"mysql://ann:{PASSWORD}@127.0.0.1:{self.port}/test"

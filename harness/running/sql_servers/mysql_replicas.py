@@ -1,15 +1,23 @@
-"""Tells whether a MySQL or MariaDB server is a replica, also through an account that has no special right.
+"""Tells whether a MySQL or MariaDB server is a replica: one with a source, be it running, stopped or reset.
 
-A replica takes writes unless its owner has set `read_only`, and one write can stop its replication. Its
-status needs a right, and MySQL 8 shows an ordinary account no replication thread. But any account may wait
-for a position of the source's log, and may profile its own statements. That wait has a stage which only a
-server with a source enters, even while its replication is stopped. A profile without the stage is our proof.
+A replica takes writes unless its owner has set `read_only`, and one write can stop its replication. The list
+of its sources needs a right: `REPLICATION CLIENT` on MySQL, and `SLAVE MONITOR` on MariaDB.
+
+Any account may wait for a position of the source's log, and may profile its own statements. That wait has a
+stage which only a server with a source enters. But a profile without the stage proves nothing, since
+`Relay_log_info::wait_for_pos` returns before it unless the relay log is initialised. `RESET REPLICA` undoes
+that and keeps the source (`reset_slave`, in MySQL's rpl_replica.cc and in MariaDB's sql_repl.cc).
+
+- MySQL stays in that state through a restart, and then looks like a new server. So without the list, its role
+  is unknown.
+- MariaDB deletes the source's files, and so forgets it at a restart. Without the list, we take it for a
+  primary if it has never applied a source's transaction, and has run no `CHANGE MASTER` or `RESET` since it
+  started. That misses only a stopped source with a name, set before a restart, that has never sent anything.
 
 `run` asks before each transaction, and `sql` once a second.
 
-- After a promotion, we write to the new primary once its source is removed, with `RESET REPLICA ALL`. It is
-  also enough to stop replication and switch `read_only` off, if we have seen it on. On MySQL, that second way
-  needs an account with `REPLICATION CLIENT`.
+- After a promotion, we write to the new primary once the list shows that its source is removed, as
+  `RESET REPLICA ALL` does.
 - If we can't tell, name the primary first, and add `--accept maybe-replica`. We then make our tables there,
   and write to no other server whose role is unknown.
 - `--accept replica` lets us write to any server without `read_only`, and may stop its replication.
@@ -32,7 +40,8 @@ if TYPE_CHECKING:
 WHAT = "whether it is a replica, whose replication a write can stop"
 READ_ONLY = Present("it has read_only=ON, as a replica whose replication a write can stop")
 REPLICATES = Present("it replicates another server, and a write can stop that")
-MAY_HAVE_NAMED_SOURCE = Unknown("it has been one, and this account may not list its sources")
+MYSQL_HIDES_SOURCES = Unknown("to list its sources, this account needs the right REPLICATION CLIENT")
+MARIADB_HIDES_SOURCES = Unknown("to list its sources, this account needs the right SLAVE MONITOR")
 
 SOURCES = ("SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS", "SHOW SLAVE STATUS")
 """MariaDB's statement, MySQL's, and that of older MySQL. Each needs a right to monitor replication."""
@@ -53,39 +62,33 @@ def is_read_only(ask: Ask) -> bool:
 
 
 class Replicas:
-    """Asks servers for their role, again and again. What each was before tells a promotion from a pause."""
+    """Asks servers for their role, again and again."""
 
     def __init__(self) -> None:
         self._refused: set[str] = set()
-        self._were_read_only: set[int] = set()
-        self._had_source: set[int] = set()
-        self._had_named_source: set[int] = set()
 
     def answer(self, ask: Ask) -> Answer:
         """Return whether the server of a connection is a replica now. The connection keeps its profiling."""
         return answer_to(partial(self._ask_role, ask))
 
     def _ask_role(self, ask: Ask) -> Answer:
-        server, read_only, version = ask("SELECT @@GLOBAL.server_id, @@GLOBAL.read_only, VERSION()")[0]
+        read_only, version = ask("SELECT @@GLOBAL.read_only, VERSION()")[0]
         if _is_on(read_only):
-            self._were_read_only.add(server)
             return READ_ONLY
         sources = self._sources(ask)
         threads = [_is_on(value) for _, value in ask("SHOW GLOBAL STATUS LIKE 'Slave%running'")]
+        if sources or any(threads):
+            return REPLICATES
         is_mariadb = "MariaDB" in version
         if is_mariadb and not threads:  # MySQL 8 has none
             return Unknown(EMPTY)
-        if server in self._were_read_only and _is_stopped(threads, sources):
-            return Absent()  # it was promoted, and its source was not removed
-        answer = REPLICATES if sources else answer_to(*(partial(_ask_profile, ask, each) for each in WAITS))
-        if isinstance(answer, Present):
-            self._had_source.add(server)
-        elif any(threads):
-            self._had_named_source.add(server)
-            return REPLICATES
-        elif is_mariadb and sources is None and self._may_have_named_source(ask, server):
-            return MAY_HAVE_NAMED_SOURCE
-        return answer
+        # An empty list is checked too, since a proxy may have answered in the server's place.
+        answer = answer_to(*(partial(_ask_profile, ask, each) for each in WAITS))
+        if sources is not None or not isinstance(answer, Absent):
+            return answer
+        if not is_mariadb:
+            return MYSQL_HIDES_SOURCES
+        return MARIADB_HIDES_SOURCES if _may_have_hidden_source(ask) else answer
 
     def _sources(self, ask: Ask) -> Sequence[Sequence[Any]] | None:
         """Return the status of each source, or None if this account may not look."""
@@ -97,14 +100,11 @@ class Replicas:
                     self._refused.add(statement)  # or each transaction would add to the owner's audit log
         return None
 
-    def _may_have_named_source(self, ask: Ask, server: int) -> bool:
-        """Return whether MariaDB may have a stopped source with a name, which no profile shows."""
-        if server in self._had_named_source:
-            return True
-        if server in self._had_source or server in self._were_read_only:
-            return False
-        applied, logged = ask("SELECT @@GLOBAL.gtid_slave_pos, @@GLOBAL.gtid_binlog_pos")[0]
-        return bool(applied) and f"-{server}-" not in logged  # a primary has written last itself
+
+def _may_have_hidden_source(ask: Ask) -> bool:
+    """Return whether MariaDB may have a source that no profile shows: one that was reset, or has a name."""
+    counts = ask("SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_change_master', 'Com_reset')")
+    return _is_on(counts[0][1]) or _is_on(counts[1][1]) or ask("SELECT @@GLOBAL.gtid_slave_pos")[0][0] != ""
 
 
 def _ask_profile(ask: Ask, function: str) -> Answer:
@@ -126,13 +126,6 @@ def _ask_profile(ask: Ask, function: str) -> Answer:
     if any(map(WAITING_STAGE.match, stages)):
         return REPLICATES
     return Absent() if "executing" in stages else Unknown(EMPTY)
-
-
-def _is_stopped(threads: Sequence[bool], sources: Sequence[Sequence[Any]] | None) -> bool:
-    """Return whether the server has shown that no replication thread runs."""
-    if threads:
-        return not any(threads)
-    return bool(sources) and not any(value in ("Yes", "Connecting") for row in sources or () for value in row)
 
 
 def _is_on(value: object) -> bool:
