@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 NANOSECONDS = 1_000_000_000
 
 _MAX_FILTERED_IN_A_ROW = 10_000
+PAIR_PERIOD = 6
+"""One operation in so many is sent together with the one before it, so that some overlap at any rate."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -168,7 +168,7 @@ class Converging(MaelstromWorkload):
         at_least(options, settle=0)
 
         def make(random: Random, updates: int) -> tuple[str, Any, int]:
-            if random.random() < 0.5:
+            if random.random() < 0.5 and (updates or not self.run_mix.sparse):
                 return "read", None, updates
             return self.functions[0], self.update(random, updates), updates + 1
 
@@ -267,7 +267,8 @@ class LinKv(MaelstromWorkload):
         sizes = {**SIZES, "keys": options["key_count"]}
         # Maelstrom itself sends the values 0 to 4, also in a cas on a missing key.
         mix = Mix(self.run_mix.version, (*self.run_mix.takes, "repeated", "missing-keys"))
-        return keyed_mix(VOCABULARY._replace(key=int), sizes, mix, random)
+        usual = keyed_mix(VOCABULARY._replace(key=int), sizes, mix, random)
+        return gen.lift([{"f": "write", "key": 0, "value": 0}, usual]) if self.run_mix.sparse else usual
 
 
 class TxnListAppend(MaelstromWorkload):
@@ -293,7 +294,8 @@ class TxnListAppend(MaelstromWorkload):
             keys, number = state
             txn: list[list[Any]] = []
             for _ in range(draw_length(random, longest) if leaning else random.randint(1, longest)):
-                if random.random() < (leaning.reads(number) if leaning else 0.5):
+                must_write = mix.sparse and not number and not txn
+                if random.random() < (leaning.reads(number) if leaning else 0.5) and not must_write:
                     txn.append(["r", keys.read(random), None])
                 else:
                     key, value, keys = keys.write(random)

@@ -52,6 +52,7 @@ from ..spec.run_spec import RunSpec, check_limits, places
 from ..spec.workload_options import read_workload_options, with_mix
 from ..store.directory import RunDirectory, is_run
 from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
+from ..workloads.mix import SPARSE_RATE
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
 
 if TYPE_CHECKING:
@@ -145,6 +146,8 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         plan=Plan(seed, 0.0),
     )
     spec = with_mix(spec, system, load)
+    if spec.mix and 0 < spec.rate <= SPARSE_RATE:
+        spec = replace(spec, mix=replace(spec.mix, sparse=True))
     time_limit = _first(options.time_limit, defaults.get("time_limit"), DEFAULT_TIME_LIMIT)
     if options.plan is None:
         check_limits(spec, time_limit)

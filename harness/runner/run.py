@@ -37,7 +37,7 @@ from splitbrain.histories import Journal
 
 from .. import parts
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
-from ..generators.timing import with_pairs
+from ..generators.timing import PAIR_PERIOD, with_pairs
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
 from ..judging.remarks.disk_faults import with_hits
@@ -63,8 +63,6 @@ if TYPE_CHECKING:
     from .prepare import Prepared
 
 FAILED_START = "failed-start"
-PAIR_PERIOD = 6
-"""One operation in so many is sent together with the one before it, so that some overlap at any rate."""
 
 
 def execute(

@@ -11,6 +11,7 @@ from msgspec import UNSET
 from splitbrain.systems.contract import SECOND
 
 from .. import generators as gen
+from ..generators.timing import PAIR_PERIOD, with_pairs
 from ..judging.gather import claims_of
 from ..judging.rules.thresholds import WAIT_FACTOR, simulated_patience
 from ..runner.loop import FINAL_PHASE_TIMEOUT_NS, paced_operations
@@ -46,7 +47,7 @@ class Load:
         paced = paced_operations(case, self._workload)
         if case.rate and case.bursts:
             return Bursty(gen.lift(paced), round(1 / case.rate * SECOND), case.bursts)
-        return paced
+        return with_pairs(PAIR_PERIOD, paced) if case.mix and case.mix.sparse else paced
 
     def final(self, lines: Sequence[Mapping[str, Any]]) -> Liftable:
         """Return the final operations and the reads of every key. `lines` is the growing history."""

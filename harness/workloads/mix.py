@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from math import isqrt, log
 from typing import TYPE_CHECKING, Annotated
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from ..support.random_streams import below
 
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from random import Random
 
 NEWEST = 2
+SPARSE_RATE = 20.0
+"""A single run with at most so many operations a second is `sparse`."""
 
 FIRST_STRETCH = 64
 """Operations in even shares, so that even a short run tries each kind. Later stretches grow longer."""
@@ -35,6 +37,9 @@ class Mix(Struct, frozen=True, forbid_unknown_fields=True):
 
     version: Annotated[int, Meta(ge=1, le=NEWEST)] = 1
     takes: tuple[str, ...] = ()
+    sparse: bool | UnsetType = UNSET
+    """Whether the run has so few operations that chance would not do. Then a simulation sends some in pairs,
+    as real runs always do, and Maelstrom's workloads begin with a write. Runs before 0.9.0 don't have it."""
 
     @property
     def is_wide(self) -> bool:

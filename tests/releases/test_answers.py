@@ -14,12 +14,22 @@ SEARCHES = ("mutate kv", "explore kv")
 """These are long, and read nothing that a release stored."""
 NEW_RUNS = ("run ", "campaign ", "maelstrom ", "conformance ", "shrink ", "serve ", *SEARCHES)
 """These take seconds, so every push asks each of them for one release only: the last that answered it."""
+REGRESSIONS = {("a1aff0c", "run paxos --promise"): "74c60c0"}
+"""Commands that a release left UNKNOWN, each with the release before it, whose verdict has to be kept."""
+
+
+def promised(release, command, answer):
+    for (regressed, start), earlier in REGRESSIONS.items():
+        if release == regressed and command.startswith(start):
+            return {**answer, "exit": recorded(earlier, "answers")[command]["exit"]}
+    return answer
 
 
 def answers():
     seen = set()
     for release in reversed(RELEASES):
-        for command, then in recorded(release, "answers").items():
+        for command, answer in recorded(release, "answers").items():
+            then = promised(release, command, answer)
             # A push asks each question once. Its other releases are in the parts.
             marks = [] if command in seen else [pytest.mark.every_push]
             if command.startswith(SEARCHES) and command.startswith(NEW_RUNS) and command in seen:
@@ -52,10 +62,6 @@ def samples(release, originals, tmp_path):
 @pytest.mark.parametrize(("release", "command", "then"), list(answers()))
 def test_a_command_answers_as_it_did(splitbrain, samples, command, then, conclusive):
     is_real = command.startswith("run ") and usage.LOCAL in command
-    if command.startswith("run paxos") and "--on sim --rate 5 " in command:
-        command += " --rate 200"  # a simulation sends no pairs, so at the recorded rate nothing overlaps
-    if command.startswith("maelstrom test"):
-        command += " --seed 1"  # it has about ten operations, and some seeds draw only reads
     done = conclusive(
         lambda: usage.carry_out(splitbrain, command, samples),
         lambda done: json.loads(done.stdout) if is_real else {},

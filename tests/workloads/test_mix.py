@@ -156,3 +156,12 @@ def test_no_two_transactions_name_the_returning_row_of_a_group_while_one_may_sti
         elif event.type != "info":
             busy.remove(call.key)
     assert named > 100
+
+
+@pytest.mark.parametrize("name", ["broadcast", "g-set", "g-counter", "lin-kv", "txn-list-append"])
+def test_a_sparse_run_of_maelstrom_begins_with_a_write_and_a_stored_one_as_it_did(name):
+    def reads_first(mix):
+        firsts = [invoked(name, mix, seed=seed, operations=1)[0] for seed in range(30)]
+        return any(first.value[0][0] == "r" if first.f == "txn" else first.f == "read" for first in firsts)
+
+    assert (reads_first(Mix(NEWEST, sparse=True)), reads_first(Mix(NEWEST))) == (False, True)
