@@ -132,6 +132,11 @@ class System:
     """Whether a quorum keeps serving while it receives messages from members that it can't reach."""
     leaders: ClassVar[Mapping[str, Leader]] = {}
     """The elected positions in a group, such as `{"leader": Leader(...)}`. Faults can target them."""
+    one_leader_per_term: ClassVar[bool | None] = None
+    """Whether two leaders in one term are a violation, as in Raft. If you don't say, they get a remark.
+
+    The terms come from an adapter's `leads`, from `leaders`, or from notes such as `note("elected", term=3)`.
+    """
     progress: ClassVar[tuple[NotePattern, ...]] = ()
     """Notes that a run must contain to count as a test of the protocol."""
     milestones: ClassVar[Mapping[str, NotePattern]] = {}

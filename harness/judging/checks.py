@@ -22,6 +22,7 @@ from ..plugins import registry
 from ..spec.reach import Reach
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved
 from ..verdict import Cause
+from .elections import check_elections
 from .rules.exits import crash
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
@@ -89,6 +90,7 @@ def check_run(
     results += [_promise(promise, run, certain=recorded.certain) for promise in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
         results.append(_promise(Assertions(), run, certain=recorded.certain))
+    results += check_elections(resolved.system, recorded.members, recorded.notes)
     results.append(_crashes(recorded.exits, recorded.excused))
     return [*results, *_liveness(resolved, recorded)]
 

@@ -41,6 +41,7 @@ from ..support.typed_json import to_json
 from ..verdict import Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
+from .elections import remarks_on_elections
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
@@ -172,6 +173,7 @@ def judge(
         | ({"crash_points": points} if points else {})
         | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
         remarks=[
+            *remarks_on_elections(resolved.system, members, notes, violations),
             *facts.errors,
             *of_parts,
             *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),

@@ -91,6 +91,7 @@ def as_running_system(system: type[Servers], settings: Mapping[str, Any]) -> typ
         "recovery": recovery_of(settings) or adapter.recovery,
         "defaults": defaults,
         "leads": Servers.leads,
+        "one_leader_per_term": None,
         "remove_node": Servers.remove_node,
     }
     if len(system.roles) > 1:

@@ -84,6 +84,7 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
     **dict.fromkeys(("startup", "recovery", "stop_grace"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
+    "one_leader_per_term": ("True or False", lambda value: value is None or isinstance(value, bool)),
     "once": ("True or False", lambda value: isinstance(value, bool)),
     "stop_signal": ('a name such as "SIGINT"', lambda value: value in (None, *signal.Signals.__members__)),
     "after": (

@@ -13,6 +13,7 @@ class Etcd(Servers):
     """etcd: a key-value store on Raft."""
 
     port = 2379
+    one_leader_per_term = False  # `raftTerm` is that of the last applied entry, so a new leader's lags
     packages = {"etcd": "etcd-server"}
     takes: ClassVar[str | tuple[str, ...]] = "all"
     settings = {"serializable": False, "snapshot_count": 100_000}

@@ -33,6 +33,7 @@ class MongoDB(Servers):
     """A MongoDB replica set of three, with write concern `w` and read concern `read_concern`."""
 
     port = 27017
+    one_leader_per_term = True
     packages = {"mongod": "mongodb from conda-forge"}
     workloads = ("register", "set", "set-full")
     takes: ClassVar[str | tuple[str, ...]] = "all"

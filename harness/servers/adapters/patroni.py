@@ -30,6 +30,7 @@ class Patroni(PostgreSQL):
 
     nodes = {"pg": 3, "etcd": 1}
     port = {"pg": 5432, "etcd": 2379}
+    one_leader_per_term = False  # two replicas that are promoted can choose the same timeline
     packages = {**PostgreSQL.packages, "patroni": "patroni python3-etcd", "etcd": "etcd-server"}
     workloads = ("set", "set-full", "list-append", "rw-register", "predicates")
     settings = {"synchronous": False, "isolation": "serializable", "expect": "serializable"}

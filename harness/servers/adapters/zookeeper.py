@@ -27,6 +27,7 @@ class ZooKeeper(Servers):
     """Three ZooKeeper servers. A client reads from its own server, after a `sync` if that setting is true."""
 
     port = 2181
+    one_leader_per_term = False  # a new leader can answer before its zxid has the new epoch
     packages = {"java": "default-jre-headless", JAR: "zookeeper"}
     takes = ("int64", "negative", "repeated", "missing-keys")
     settings = {"sync": False}

@@ -127,6 +127,7 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     takes: str | tuple[str, ...] | None = None
     promises: tuple[str, ...] | None = None
     recovery: Timespan | None = None
+    one_leader_per_term: bool | None = None
 
 
 class OperationForm(Struct, frozen=True):

@@ -1,0 +1,100 @@
+"""Election safety for any system that says who leads: no term has two leaders (Raft, figure 3).
+
+The terms are those that an adapter's `leads` has returned, those by which a system ranks its `leaders`, and
+those of notes such as `self.note("elected", term=3)`. Only nodes of one role and group are compared.
+
+Not every such number is a term in this sense. etcd reports that of the last entry which it has applied, so a
+new leader begins with its predecessor's. Two leaders are therefore a violation only if the system claims
+`one_leader_per_term`, and a remark if it says nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.protocols.notes import cited_notes
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.values import freeze
+from splitbrain.systems.system import Leader
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import System
+
+CHECK = "one-leader-per-term"
+ELECTED = Leader("elected", rank_by="term")
+ADVICE = (
+    "If your system allows only one leader in a term, as Raft does, set `one_leader_per_term = True` on it "
+    "to make this a violation. Otherwise set it to False."
+)
+
+
+class Term(NamedTuple):
+    """A term, with the first claim of each node that led in it, in the order of time."""
+
+    number: Any
+    claims: Sequence[NodeNote]
+
+    @property
+    def sentence(self) -> str:
+        """Say that it had two leaders."""
+        return f"{self.claims[0].node} and {self.claims[1].node} were both leader in term {self.number}."
+
+
+def check_elections(
+    system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
+) -> list[CheckResult]:
+    """Return the result for a system that claims one leader in a term, if its nodes have named any term."""
+    if not (system.one_leader_per_term and (terms := _terms(system, members, notes))):
+        return []
+    if (shared := _first_with_two_leaders(terms)) is None:
+        return [CheckResult(CHECK, True, "notes", "No term was seen to have two leaders.")]
+    first, second, *_ = shared.claims
+    cited = [(first, f"leads in term {shared.number}"), (second, f"leads in term {shared.number} too")]
+    evidence = {"notes": cited_notes(cited), "term": shared.number, "time": second.time}
+    return [CheckResult(CHECK, False, "notes", shared.sentence, [Violation("ES", shared.sentence, evidence)])]
+
+
+def remarks_on_elections(
+    system: type[System],
+    members: Sequence[Member],
+    notes: Mapping[str, Sequence[NodeNote]],
+    violations: Sequence[Violation],
+) -> list[str]:
+    """Name two leaders of one term if the system makes no claim, and a claim that could not be tested."""
+    if system.one_leader_per_term is False or any(violation.kind == "ES" for violation in violations):
+        return []
+    terms = _terms(system, members, notes)
+    if system.one_leader_per_term:
+        return (
+            [] if terms else ["Not tested: whether a term had two leaders, because no leader named its term."]
+        )
+    # Before 0.9.0, a leader that named no term was recorded with the term 1.
+    if all(term.number == 1 for term in terms) or (shared := _first_with_two_leaders(terms)) is None:
+        return []
+    return [f"{shared.sentence} {ADVICE}"]
+
+
+def _terms(
+    system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
+) -> list[Term]:
+    # A system's later kinds of leader are other posts, such as that of a backup.
+    leader = next((leader for leader in system.leaders.values() if leader.rank_by), ELECTED)
+    claims: dict[object, dict[str, NodeNote]] = defaultdict(dict)
+    field = str(leader.rank_by)
+    for member in members:
+        for note in notes.get(member.name, ()):
+            number = note.fields.get(field) if leader.matches(note.kind, note.fields) else None
+            if number is not None and number is not True:
+                claims[member.role, member.group, freeze(number)].setdefault(member.name, note)
+    by_time = (sorted(by_node.values(), key=lambda note: note.time) for by_node in claims.values())
+    return [Term(of_term[0].fields[field], of_term) for of_term in by_time]
+
+
+def _first_with_two_leaders(terms: Sequence[Term]) -> Term | None:
+    shared = (term for term in terms if len(term.claims) > 1)
+    return min(shared, key=lambda term: term.claims[1].time, default=None)
