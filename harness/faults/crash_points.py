@@ -67,8 +67,12 @@ BLIND_SHARE, AFTER_SHARE = 0.1, 0.25
 """The fractions of strikes that are blind, and that come after their call."""
 MIN_STRIKE_FRACTION = 0.04
 """A strike lasts between this share of the entry's `for` and all of it."""
-DOWN_SECONDS, FAILING_SECONDS = 0.1, 0.5
+DOWN_SECONDS, FAILING_SECONDS = 0.1, 4.0
 """The `for` of a generated series: how long a node stays down, or runs on after a disk error."""
+MIN_RUN_ON_FRACTION, RUN_ON_PERIOD, QUICK_RESTART_SECONDS = 0.6, 4, 0.5
+"""After the first disk error of every four, a node runs on for at least this share of `for`, since what it
+has ignored may do harm only once it has written more. After the others it is restarted soon, to try more
+calls."""
 SERIES_GAP_SECONDS = 0.2
 
 
@@ -238,14 +242,21 @@ class Series:
     def _strike(self, now: int, down: Collection[str], recovering: str | None = None) -> PlannedFault:
         self._strikes += not self._is_armed()
         self._served_goal = None
-        lasts = round(self.entry.lasts * MIN_STRIKE_FRACTION ** self._random.random(), 3)
-        entry = replace(self.entry, id=f"{self.entry.id}.{self._strikes}", lasts=lasts)
+        entry = replace(self.entry, id=f"{self.entry.id}.{self._strikes}", lasts=self._strike_seconds())
         node, where = recovering or self._node(down), self._conditions(now, recovering=bool(recovering))
         if where is None and node in self._cluster.nodes:
             target = (node,) if entry.target == TRIGGERED else entry.target
             return replace(entry, when=None, at=now / SECOND, target=target)
         where = {**(where or {}), **self._when.where}
         return replace(entry, when=replace(self._when, node=node, where=where, after=now / SECOND))
+
+    def _strike_seconds(self) -> float:
+        longest, fraction = self.entry.lasts, MIN_STRIKE_FRACTION
+        if self._when.where.get("failing") and self._strikes % RUN_ON_PERIOD == 1:
+            fraction = MIN_RUN_ON_FRACTION
+        elif self._when.where.get("failing"):
+            longest = min(longest, QUICK_RESTART_SECONDS)
+        return round(longest * float(fraction ** self._random.random()), 3)
 
     def _conditions(self, now: int, *, recovering: bool) -> dict[str, Any] | None:
         """Draw what a strike waits for, None for a blind one, and whether the next one hits its recovery."""

@@ -7,7 +7,7 @@ import pytest
 from splitbrain.backends.base import Arm, Restart
 from splitbrain.backends.events import Triggered
 from splitbrain.errors import UsageError
-from splitbrain.faults.crash_points import aim_at_crash_points
+from splitbrain.faults.crash_points import Series, aim_at_crash_points, as_series
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
 from splitbrain.faults.random_plan import draw_plan
 from splitbrain.faults.targets import Cluster
@@ -96,3 +96,13 @@ def test_a_trigger_on_the_disk_that_makes_no_sense_is_refused(fault, when, words
     plan = Plan(1, 5.0, faults=(PlannedFault("f", fault, 1, when=when),))
     with pytest.raises(UsageError, match=words):
         validate_plan(plan, {fault: find("faults", fault).value()}, cluster_of(1))
+
+
+def test_after_the_first_disk_error_of_a_series_the_node_runs_on_and_after_the_next_it_restarts_soon():
+    error = find("faults", "disk-error").value()
+    entry = as_series(PlannedFault("error", "disk-error", 1.0, 0.0), error, cluster_of(1), until=60)
+    for seed in range(20):
+        strikes = Series(entry, cluster_of(1), seed)
+        first, second = (strikes.next_strike(40 * 10**9, 0, ()).lasts for _ in range(2))
+        assert first > 2
+        assert second <= 0.5
