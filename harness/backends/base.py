@@ -261,13 +261,21 @@ class Maintain:
 
 @dataclass(frozen=True)
 class ChangeMembers:
-    """Have the other servers "remove" or "add" a node, or "await" that it serves again.
+    """One step of a change of membership.
 
-    Outcome: {"on": the node that was asked, "attempts": n, "result": what the adapter returned}.
+        request   ask for the node's removal for at most `within` seconds. With `through`, ask that node once
+        remove    insist on it
+        add       if it was removed, have the others add it again
+        await     if it was removed, wait until it serves
+
+    Outcome: {"on": the node that was asked, "attempts": n, "result": what the adapter returned}. A removal
+    also has {"removed": whether that was confirmed, "why": if not, "in_doubt": whether it may have happened}.
     """
 
     node: str
     step: str
+    within: float | None = None
+    through: str | None = None
 
 
 @dataclass(frozen=True)

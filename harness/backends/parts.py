@@ -104,6 +104,9 @@ class Clients(ABC):
         """See a message of an agent before the cluster does; return whether it is dealt with."""
         return False
 
+    def exited(self, node: str) -> None:  # noqa: B027  for subclasses
+        """Learn that a node has ended by itself, and stays down."""
+
     def form(self, roles: Collection[str], *, are_all_up: bool) -> Collection[str]:  # noqa: ARG002  for subclasses
         """Return which roles serve, of those whose nodes are up. It is called until all do.
 

@@ -444,6 +444,7 @@ class ProcessCluster:
             self.note(node, RESTARTED, {"status": life.status, "reason": exits.reason(life.log)})
         elif life is not None and life.left_node_down:
             self.events.append(NodeExited(node, life.status, life.log, life.error))
+            self.clients.exited(node)
 
     def _given_up(self, host: str, what: Mapping[str, str]) -> None:
         """Record the first reason why an agent can't start its nodes, or has aborted the run."""

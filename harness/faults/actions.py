@@ -19,7 +19,17 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Harass, LinkCounters, Maintain, Probe, Request, Restart, RunCommand, Terminate
+from ..backends.base import (
+    ChangeMembers,
+    Harass,
+    LinkCounters,
+    Maintain,
+    Probe,
+    Request,
+    Restart,
+    RunCommand,
+    Terminate,
+)
 
 if TYPE_CHECKING:
     from ..backends.base import Action, Backend
@@ -28,8 +38,8 @@ if TYPE_CHECKING:
 ACTION_TIMEOUT_NS = 30 * SECOND
 """The timeout of an action, after which it fails with an error."""
 
-UNORDERED = (Probe, LinkCounters, Request, Harass, Maintain)
-"""Actions that change no node, so that none has to wait for them."""
+UNORDERED = (Probe, LinkCounters, Request, Harass, Maintain, ChangeMembers)
+"""Actions that change no node's process or disk, so that none has to wait for them."""
 
 Done: TypeAlias = Callable[[Mapping[str, Any], str | None, int], None]
 """Called with the outcome, the error and the time once an action is complete."""
@@ -125,8 +135,8 @@ class Performer:
         self._open[ticket] = replace(ordered, give_up=now + self._timeout(ordered.action))
 
     def _timeout(self, action: Action) -> int:
-        restarts = isinstance(action, Restart | Terminate | RunCommand)
-        return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if restarts else 0)
+        awaits_node = isinstance(action, Restart | Terminate | RunCommand | Maintain | ChangeMembers)
+        return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if awaits_node else 0)
 
     def _complete(self, ordered: _Ordered, outcome: Mapping[str, Any], error: str | None, now: int) -> None:
         if ordered.node is not None:

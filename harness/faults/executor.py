@@ -83,12 +83,15 @@ class Executor:
             self._performer.submit(action, done, now)
 
     def _returned(self, action: Restart | Resume) -> Done:
+        # A fault that lets go of the node later has taken it down again, and waits for the next return.
+        waiting = self._returning.pop(action.node)
+
         def done(outcome: Mapping[str, Any], error: str | None, now: int) -> None:
             if error is None:
                 self._nodes.returned(action.node)
             else:
                 self._nodes.failed(action.node)
-            for stage, acted in self._returning.pop(action.node, []):
+            for stage, acted in waiting:
                 acted(Observation(stage, action, outcome, error), now)
 
         return done

@@ -10,7 +10,6 @@ from ..backends.capabilities import RUNNING_SYSTEM, can, is_adapter
 from ..errors import UsageError, meant
 from ..plugins import registry
 from .aimed import aimed, among
-from .claims import WEATHER
 from .kinds.process import PowerCut, Stop
 from .targets import split_aim
 
@@ -59,7 +58,7 @@ def roles_exposed_to(system: type[System], name: str, fault: type[Fault]) -> tup
         return tuple(system.roles)
     claim = "kill" if fault is Stop else name
     if claim not in system.tolerated():
-        claim = WEATHER.get(claim) or claim
+        claim = fault.implied_by or claim
     return parts.roles_that_tolerate(system, claim, on_disk=hits_disks(fault)) or tuple(system.roles)
 
 

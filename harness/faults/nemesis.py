@@ -39,6 +39,7 @@ from .chase import Chase, Surroundings
 from .crash_points import Series
 from .evidence import Evidence, Observation, Stage, action_to_json, actions_succeeded, links_were_used
 from .executor import Executor
+from .kinds.partition import Partition
 from .node_state import Nodes
 from .observation import Sight, Watch, sight_over
 from .occurrence import ACTIVE, IDLE, Occurrence, Phase
@@ -340,17 +341,23 @@ class Nemesis:
 
     # Beginning.
 
-    def _begin(self, each: Occurrence, now: int) -> None:
-        entry = each.entry
-        view = ClusterView(
+    def _view(self, each: Occurrence) -> ClusterView:
+        active = self._others(each)
+        cuts = [cut for cut in active if cut.phase is Phase.ON and isinstance(cut.fault, Partition)]
+        return ClusterView(
             cluster=self._cluster,
             leading=self._nodes.leading(),
             down=self._nodes.down,
             paused=self._nodes.paused,
             triggered=each.triggered,
-            hit=frozenset(node for other in self._others(each) for node in other.nodes),
+            hit=frozenset(node for occurrence in active for node in occurrence.nodes),
             clock_bound=self._clock_bound,
+            under_way=frozenset(occurrence.entry.fault for occurrence in active),
+            cut_off=frozenset(node for cut in cuts for node in cut.nodes),
         )
+
+    def _begin(self, each: Occurrence, now: int) -> None:
+        entry, view = each.entry, self._view(each)
         try:
             injection = each.fault.begin(entry, view, random.Random(f"{self._plan.seed}/{entry.id}"))
             actions = [action_to_json(action) for action in injection.begin]
@@ -445,15 +452,22 @@ class Nemesis:
 
     def _carry_out(self, each: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
         """Execute a fault's actions. `_acted` is called once for each."""
+        assert each.injection is not None
         each.pending = len(actions)
-        for action in actions:
-            self._executor.act(
-                each.entry.id, stage, action, partial(self._acted, each), now, until=each.ends(now)
-            )
         if not actions:
             self._next(each, stage, now)
+        elif each.injection.in_order:
+            self._act(each, stage, actions, now)
+        else:
+            for action in actions:
+                self._act(each, stage, (action,), now)
 
-    def _acted(self, each: Occurrence, seen: Observation, now: int) -> None:
+    def _act(self, each: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
+        """Execute the first action. The later ones are in no queue yet, so they hold up no other fault."""
+        acted = partial(self._acted, each, actions[1:])
+        self._executor.act(each.entry.id, stage, actions[0], acted, now, until=each.ends(now))
+
+    def _acted(self, each: Occurrence, later: Sequence[Action | Ask], seen: Observation, now: int) -> None:
         """Record an action's outcome, and enter the next phase after the last one."""
         if isinstance(seen.action, Kill | PowerCut):
             # Notes may have come between the order and the death.
@@ -461,7 +475,9 @@ class Nemesis:
         each.observations.append(seen)
         each.error = each.error or seen.error
         each.pending -= 1
-        if each.pending == 0:
+        if later:
+            self._act(each, seen.stage, later, now)
+        elif each.pending == 0:
             self._next(each, seen.stage, now)
 
     def _next(self, each: Occurrence, stage: Stage, now: int) -> None:

@@ -31,7 +31,7 @@ TRIGGERED, OTHERS = "triggered", "others"
 
 
 class UnresolvedTargetError(Exception):
-    """There is no leader at the moment. The nemesis retries for a limited time."""
+    """A fault can't begin at the moment, as when there is no leader. The nemesis retries for a while."""
 
 
 def minority(size: int) -> int:
@@ -171,7 +171,8 @@ class ClusterView:
 
     `leading` are the running nodes that lead, by the kind of leader, one a group at most. `hit` are the nodes
     that other faults under way touch; `triggered` is the node at which the trigger fired. `clock_bound` is
-    the drift that the system tolerates, as a share.
+    the drift that the system tolerates, as a share. `under_way` has the names of those other faults, and
+    `cut_off` the nodes on the smaller side of a partition that is fully on.
     """
 
     cluster: Cluster
@@ -181,6 +182,8 @@ class ClusterView:
     triggered: str | None = None
     hit: frozenset[str] = frozenset()
     clock_bound: float = 0.0
+    under_way: frozenset[str] = frozenset()
+    cut_off: frozenset[str] = frozenset()
 
     @property
     def nodes(self) -> tuple[str, ...]:

@@ -188,10 +188,10 @@ class Servers(System):
 
     def __init_subclass__(cls) -> None:
         """Derive what the rest of the harness reads of a `System`."""
-        own = vars(cls)
-        if "name" not in own:
+        declared = vars(cls)
+        if "name" not in declared:
             cls.name = cls.__name__.lower()
-        if "summary" not in own:
+        if "summary" not in declared:
             cls.summary = (cls.__doc__ or f"the servers of {cls.name}").strip().split("\n")[0].rstrip(".")
         # The base class of nodes has no `step`: these nodes are launched, never built.
         cls.roles = {
@@ -202,6 +202,8 @@ class Servers(System):
             cls.roles and any(event == "leads" for event, _ in hooks_of(cls))
         ):
             cls.leaders = LEADERS
+        if "leads" in declared and "one_leader_per_term" not in declared and super(cls, cls).leaders:
+            cls.one_leader_per_term = None  # the claim was made for the terms of another method
         cls.membership = cls.remove_node is not Servers.remove_node
         cls.maintenance_tasks = {
             name.replace("_", "-"): MaintenanceTask(name, summary_of(cls, name), *options)
@@ -244,7 +246,10 @@ class Servers(System):
         """Set the cluster up once all ports are open. It is repeated until it returns without an error."""
 
     def ready(self, db: Any) -> Any:
-        """Raise, or return False, until this node serves. By default a key is read, if the workload can."""
+        """Raise, or return False, until this node serves. By default a key is read, if the workload can.
+
+        If the adapter has `leads`, a follower may refuse that read with `Failed`.
+        """
         read = {"register": "read", "read-write": "read", "kv": "get"}.get(self.workload)
         return (
             None
@@ -253,18 +258,28 @@ class Servers(System):
         )
 
     def leads(self, db: Any) -> Any:
-        """Return the term, or True, if this node believes that it leads. Faults can then aim at it."""
+        """Return the term, or True, if this node believes that it leads. Faults can then aim at it.
+
+        If you claim `one_leader_per_term`, take the node's role and its term from the same answer.
+        """
 
     def remove_node(self, db: Any, node: ServerNode) -> Any:
         """Remove a node from the cluster, through another one. It must do no harm if it is repeated.
 
-        The fault `membership` kills a node, calls this method, and empties the node's folder. With the
-        parameter `live` it kills the node only after the removal. At the end it calls `add_node` and starts
-        the node. Until the node is `ready` again, it may exit deliberately.
+        The fault `membership` kills a node and calls this method until it returns. With the parameter `live`
+        it kills the node only afterwards. At the end it empties the node's folder, calls `add_node` and
+        starts the node. The next node may be replaced as soon as this one is `ready`, and until then this one
+        may exit deliberately. Raise `Aborted` to refuse a removal for good; the node then comes back with its
+        data.
+
+        A search also calls this method on a leader that is cut off, so it must not force the removal.
         """
 
     def add_node(self, db: Any, node: ServerNode) -> Any:
-        """Add a node again, before it is started with an empty folder. It may be repeated as well."""
+        """Add a node again, before it is started with an empty folder. It may be repeated as well.
+
+        If a new node has to ask to join once it runs, do that in a method with `@hook("restarted")`.
+        """
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> Any:
         """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run.
@@ -305,10 +320,10 @@ class Servers(System):
     @classmethod
     def tolerated(cls) -> tuple[str, ...]:
         """Return what any role tolerates, and the adapter's own faults: it has to survive its own upkeep."""
-        own = (*cls.maintenance_tasks, *command_faults(cls), *(["membership"] if cls.membership else []))
+        upkeep = (*cls.maintenance_tasks, *command_faults(cls), *(["membership"] if cls.membership else []))
         of_roles = [name for role in roles_of(cls).values() for name in role.tolerates or ()]
         gentler = ["stop"] if "kill" in of_roles else []  # it may end in a kill, and is no worse
-        return tuple(dict.fromkeys((*of_roles, *gentler, *own)))
+        return tuple(dict.fromkeys((*of_roles, *gentler, *upkeep)))
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:

@@ -9,6 +9,7 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
     on a running system it says {"connected": [remark], "warnings": [sentence]} while it forms, and waits for
     {"set_up": true} before it creates anything. It says {"refused": true} if it may not.
     {"ticket": n, "action": name, ...}              -> {"done": {ticket, outcome, error}}
+    {"states": {node: state}}                       whenever a process or the network has changed
 
 Each session has a socket of its own, so that an operation wakes one thread and no other. The controller
 passes it, with the name of the node, over the descriptor `sessions`, and closes it to end the session.
@@ -41,21 +42,27 @@ from ..running.endpoints import scrubber
 from ..running.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
 from ..running.heartbeat import beat, has_heartbeat
 from ..support.server_records import ADAPTERS_MISTAKE
-from .adapter import Servers
-from .administration import Administrator, NotDoneError
+from .adapter import Failed, Servers
+from .administration import Administrator
 from .connections import watch_connections
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
+from .leader_watch import LeaderWatch, term_in
+from .operator_calls import NodeState, NotDoneError
 from .role_sources import role_source
 from .roles import method_of, roles_of
-from .sessions import PROGRAMMING_ERRORS, Caller, Session
+from .sessions import PROGRAMMING_ERRORS, Caller, Session, is_refusal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
-LEADER_POLL_SECONDS = 0.2
-"""Seconds between two calls of `leads` on a node."""
 RETRY_SECONDS = 0.1
 """Seconds between attempts while the cluster forms."""
+PROMPT_REFUSALS = 5
+"""After so many refusals in a row, a follower's clients slow down."""
+READY_ADVICE = (
+    " By default, a node is ready when it answers a read. If your followers refuse reads, give the adapter a "
+    "method `leads`, or a `ready` of its own."
+)
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
@@ -79,6 +86,8 @@ class SessionPool:
         self._nodes = {node.name: node for node in deployment.cluster(system)}
         self._served = [self._nodes[name] for name in served]
         self._administrator = Administrator(self._adapter, self._nodes, self._served)
+        self._operator = self._administrator.operator
+        self._leader_watch = LeaderWatch(self._operator, self._say)
         self._output = os.fdopen(output, "wb")
         self._lock = Lock()
         self._may_set_up = Event()
@@ -101,9 +110,12 @@ class SessionPool:
         for order in map(json.loads, orders):
             if "set_up" in order:
                 self._may_set_up.set()
-                continue
-            work, what = (self._form, order["form"]) if "form" in order else (self._administer, order)
-            Thread(target=work, args=(what,), daemon=True).start()
+            elif "states" in order:
+                self._operator.states |= {node: NodeState(state) for node, state in order["states"].items()}
+                self._leader_watch.expect_election()
+            else:
+                work, what = (self._form, order["form"]) if "form" in order else (self._administer, order)
+                Thread(target=work, args=(what,), daemon=True).start()
 
     def _administer(self, order: dict[str, Any]) -> None:
         try:
@@ -125,13 +137,17 @@ class SessionPool:
             session.connecting = self._limits[node].connecting
         with suppress(OSError), socket.socket(fileno=descriptor) as link, link.makefile("rb") as lines:
             link.setblocking(True)  # an adapter may have set a default timeout
+            refusals = 0
             for line in lines:
-                operation = json.loads(line)
+                operation, began = json.loads(line), time.monotonic()
                 session.allow(TIMEOUT_SHARE * operation.get("seconds", 0.0))
                 if route(preferred) == session.node:
                     result = self._perform(session, operation)
                 else:  # a process keeps its connection until an unknown outcome ends it
                     result = Complete("info", error="the session was closed to follow a membership change")
+                refusals = refusals + 1 if result.type == "fail" else 0
+                if refusals > PROMPT_REFUSALS:
+                    self._leader_watch.rest_as_follower(session.node, began)
                 try:
                     reply = _encode({"result": result})
                 except (TypeError, ValueError, RecursionError):
@@ -171,19 +187,38 @@ class SessionPool:
             if form and not adapter.guest_prefix:
                 step = getattr(adapter, form)
                 self._repeat(form, sessions, deadline, lambda: call(step, [s.db() for s in sessions]))
-            for session in sessions if ready else ():
-                self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
-            if leads:
-                self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
+            self._await_service(sessions, ready, leads, call, deadline)
         except NotFormedError as error:
             self._say({"unformed": {"sentence": str(error), "mistake": error.mistake}})
             return
         self._say({"formed": roles})
         for session in sessions if leads else ():
-            Thread(target=self._watch, args=(session.node.name, leads), daemon=True).start()
+            Thread(target=self._leader_watch.watch, args=(session.node, leads), daemon=True).start()
         for session in sessions:
             session.disconnect()
         call.close()
+
+    def _await_service(
+        self, sessions: Sequence[Session], ready: str | None, leads: str | None, call: Caller, deadline: float
+    ) -> None:
+        """Wait until each node is ready, and one of them leads."""
+        if ready and leads and self._is_default_ready(ready):
+
+            def ask_leader() -> None:
+                self._ask_ready(ready, self._find_leader(leads, sessions, call), call)
+
+            # Until a leader serves, a refusal doesn't show that a node is a follower.
+            self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
+            self._repeat(ready, sessions, deadline, ask_leader)
+            for session in sessions:
+                self._repeat(
+                    ready, [session], deadline, self._ask_ready_or_follower, ready, leads, session, call
+                )
+            return
+        for session in sessions if ready else ():
+            self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
+        if leads:
+            self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
 
     def _enter_running_system(
         self, sessions: Sequence[Session], form: str | None, ready: str | None, call: Caller
@@ -235,11 +270,14 @@ class SessionPool:
                 if late:
                     text, count = errors.most_common(1)[0]
                     names = (str(each.node.endpoint or each.node.name) for each in sessions)
+                    may_follow = is_refusal(error) and self._is_default_ready(method) and not system.leaders
                     raise NotFormedError(
                         f"{' and '.join(names)} did not serve within "
                         f"{stretched(roles_of(system)[role].startup or system.startup):g} s, so nothing was "
                         "tested. The most frequent "
-                        f"error of `{method}`, {count:,} times: {text.removesuffix('.')}.",
+                        f"error of `{method}`, {count:,} times: {text.removesuffix('.')}."
+                        + READY_ADVICE
+                        * may_follow,
                         mistake=False,
                     ) from None
                 for each in sessions:
@@ -248,35 +286,31 @@ class SessionPool:
             else:
                 return
 
+    def _is_default_ready(self, method: str) -> bool:
+        return getattr(type(self._adapter), method) is Servers.ready
+
     def _ask_ready(self, method: str, session: Session, call: Caller) -> None:
-        is_own = getattr(type(self._adapter), method) is not Servers.ready  # ours returns what it has read
-        if call(getattr(self._adapter, method), session.db()) is False and is_own:
+        answer = call(getattr(self._adapter, method), session.db())
+        if answer is False and not self._is_default_ready(method):  # that one returns what it has read
             raise RuntimeError(f"{method} returned False")
 
-    def _find_leader(self, method: str, sessions: Sequence[Session], call: Caller) -> None:
-        if all(_term(call(getattr(self._adapter, method), session.db())) is None for session in sessions):
-            raise RuntimeError("no node reports being the leader")
+    def _ask_ready_or_follower(self, method: str, leads: str, session: Session, call: Caller) -> None:
+        """Ask the default `ready`, whose read a follower may refuse."""
+        try:
+            self._ask_ready(method, session, call)
+        except Failed as error:
+            if not is_refusal(error) or self._leads(leads, session, call):
+                raise
+            self._operator.followers_refuse = True
 
-    def _watch(self, node: str, leads: str) -> None:
-        call = Caller(self._adapter.timeout)
-        session = Session(self._adapter, self._nodes[node], call)
-        while True:
-            try:
-                term = _term(call(getattr(self._adapter, leads), session.db()))
-            except BaseException:  # noqa: BLE001  a node that doesn't answer isn't known to lead
-                term = None
-                session.disconnect()
-            self._administrator.terms[node] = term
-            self._say({"leads": node, "term": term})
-            time.sleep(LEADER_POLL_SECONDS)
+    def _leads(self, method: str, session: Session, call: Caller) -> bool:
+        return term_in(call(getattr(self._adapter, method), session.db())) is not None
 
-
-def _term(answer: object) -> int | None:
-    if answer is None or answer is False:
-        return None
-    if not isinstance(answer, int):
-        raise TypeError(f"leads has to return a number, True or None, not {answer!r}")
-    return int(answer)
+    def _find_leader(self, method: str, sessions: Sequence[Session], call: Caller) -> Session:
+        for session in sessions:
+            if self._leads(method, session, call):
+                return session
+        raise RuntimeError("no node reports being the leader")
 
 
 def confine(addresses: Collection[str]) -> None:

@@ -22,6 +22,7 @@ from ..backends.events import ActionDone, ClientMessage, HostLost, NodeExited, N
 from ..backends.parts import Clients
 from ..errors import UndecidedError, UsageError
 from .adapter import LEADS
+from .operator_calls import NodeState
 from .roles import clients_roles, method_of
 
 if TYPE_CHECKING:
@@ -143,7 +144,14 @@ class AdapterClients(Clients):
     # Actions
 
     def perform(self, ticket: int, action: base.Action) -> bool:
-        if isinstance(action, base.Restart):
+        if isinstance(action, base.Kill | base.PowerCut | base.Pause | base.Terminate):
+            self._tell_state(action.node, NodeState.STOPPED)
+        elif isinstance(action, base.Resume):
+            is_down = self._cluster.records[action.node].is_down
+            self._tell_state(action.node, NodeState.EXITED if is_down else NodeState.RUNNING)
+        elif isinstance(action, base.SetLinks | base.ClearLinks):
+            self._pipe.write({"states": {}})
+        elif isinstance(action, base.Restart):
             self._restarts[ticket] = action.node
         elif isinstance(action, ChangeMembers):
             self._changes[ticket] = action
@@ -156,14 +164,21 @@ class AdapterClients(Clients):
             and action.node not in self._removed
         ):
             why = f"The folder of {action.node} was not emptied, because its removal was not confirmed."
-            self._cluster.events.append(ActionDone(ticket, {}, why))
+            self._cluster.events.append(ActionDone(ticket, {"spoiled": 0, "why": why}, None))
             return True
         return refuse_for_servers(self._cluster, ticket, action)
+
+    def exited(self, node: str) -> None:
+        self._tell_state(node, NodeState.EXITED)
+
+    def _tell_state(self, node: str, state: NodeState) -> None:
+        self._pipe.write({"states": {node: state.value}})
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
         """Run the hook after a restart, which is not done before that."""
         if kind == "up":
             node, role = what["node"], self._cluster.launches[what["node"]]["role"]
+            self._tell_state(node, NodeState.RUNNING)
             if (
                 role in self._formed
                 and node not in self._hooks
@@ -203,7 +218,7 @@ class AdapterClients(Clients):
                 )
             return
         change = self._changes.pop(ticket, None)
-        if change is not None and change.step == "remove" and error is None:
+        if change is not None and change.step == "remove" and outcome.get("removed"):
             self._removed.add(change.node)
         elif change is not None and change.step == "await":
             self._removed.discard(change.node)

@@ -202,6 +202,11 @@ class Session:
         )
 
 
+def is_refusal(error: BaseException | None) -> bool:
+    """Return whether an error says that a server was reached, and has turned the request down."""
+    return isinstance(error, Failed) and not is_caused_by(error, ConnectionError)
+
+
 def _check_decoded(result: Any) -> None:
     """Reject "3" for 3: no client wrote that string, so a correct server would be reported as faulty."""
     if isinstance(result, str) and result.isdecimal():

@@ -96,6 +96,12 @@ def test_a_node_that_has_joined_again_has_no_excuse():
     )
 
 
+@pytest.mark.parametrize(("in_doubt", "said"), [(True, "after a request to remove it"), (False, "CRASH")])
+def test_a_node_may_stop_at_any_time_if_its_removal_was_not_refused(in_doubt, said):
+    request = {"action": "ChangeMembers", "through": "n1", "outcome": {"in_doubt": in_doubt}}
+    assert said in ruled(node("n2", life(-1, 30)), faults=[fault(action=request)])
+
+
 def test_a_wipe_excuses_later_starts_only_until_the_node_has_served_again():
     record = node("n2", killed(), life(6, 7, asked=KILL), life(7.5, 7.6), life(8, 8.1))
     faults = [fault(action=WIPE), fault(7, 8)]

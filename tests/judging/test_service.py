@@ -215,6 +215,10 @@ def test_silence_says_nothing_about_a_system_that_does_not_claim_to_serve():
         ({"faults": [fault(name="bit-rot", action=ROT)]}, "beyond-fault-model"),
         ({"faults": [fault(name="wiped-disk", action=WIPE)]}, "LIVE"),
         ({"faults": [fault(name="membership", action={"action": "ChangeMembers"})]}, "LIVE"),
+        (
+            {"faults": [fault(action={"action": "ChangeMembers", "outcome": {"in_doubt": True}})]},
+            "did-not-serve",
+        ),
         ({"faults": [fault(2, 3, name="bit-rot", action=ROT), fault()]}, "LIVE"),
     ],
 )

@@ -2,8 +2,9 @@
 
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.waiting import Next
+from splitbrain.servers.adapter import LEADERS
 
-from .stories import CONFLICT, ROT, asked, ending, facts, fault, killed, life, node, ns, worker
+from .stories import CONFLICT, ROT, Store, asked, ending, facts, fault, killed, life, node, ns, worker
 
 WAIT, GO_ON, DRAIN, STOP = Next.WAIT, Next.GO_ON, Next.DRAIN, Next.STOP
 BEFORE = asked("n1 n2 n3", 0, 5)
@@ -31,6 +32,13 @@ def test_a_node_that_goes_on_refusing_is_taken_for_a_standby():
         WAIT,
         GO_ON,
     ]
+
+
+def test_with_a_leader_the_first_fault_does_not_wait_for_followers_that_refuse():
+    led = type("Led", (Store,), {"leaders": LEADERS})
+    assert at_first(asked("n1", 0, 1), asked("n2 n3", 0, 1, "fail"), system=led) == GO_ON
+    assert at_first(asked("n1", 0, 1), asked("n2 n3", 0, 1, "info"), system=led) == WAIT
+    assert at_first(asked("n1 n2", 0, 1), asked("n3", 0, 1, "fail"), system=led) == WAIT
 
 
 def test_a_plan_for_our_own_nodes_keeps_its_times():

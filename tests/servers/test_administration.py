@@ -8,12 +8,12 @@ from random import Random
 import pytest
 
 from splitbrain.backends.base import ChangeMembers, Kill, Maintain, Restart, SpoilDisk
-from splitbrain.backends.events import ClientMessage, NodeExited, NodeNoted
+from splitbrain.backends.events import ActionDone, ClientMessage, NodeExited, NodeNoted
 from splitbrain.errors import UsageError
 from splitbrain.faults.base import not_promised
 from splitbrain.faults.lookup import find_fault
 from splitbrain.faults.plan import PlannedFault
-from splitbrain.faults.targets import ClusterView
+from splitbrain.faults.targets import ClusterView, UnresolvedTargetError
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.servers.launch import Deployment
 
@@ -64,8 +64,45 @@ def test_a_task_of_the_leader_goes_to_the_node_that_leads_now(kept):
 @pytest.mark.cluster
 def test_a_node_whose_removal_is_not_confirmed_keeps_its_data(kept):
     assert "Kept.remove_node" in kept.attempt(ChangeMembers("n3", "remove")).error
-    assert "removal was not confirmed" in kept.attempt(SpoilDisk("n3", "replace")).error
+    assert "removal was not confirmed" in kept.do(SpoilDisk("n3", "replace"))["why"]
     assert kept.state("n3")["files"] == ["log"]
+
+
+@pytest.mark.cluster
+def test_a_refusal_is_no_error_and_only_a_missing_answer_leaves_doubt(toys):
+    with toys("Unwilling", on="local") as cluster:
+        refused = cluster.do(ChangeMembers("n1", "remove"))
+        assert (refused["removed"], refused["in_doubt"], "1 attempt;" in refused["why"]) == (
+            False,
+            False,
+            True,
+        )
+        assert cluster.do(SpoilDisk("n1", "replace"))["spoiled"] == 0
+        asked = [cluster.do(ChangeMembers(node, "request", 5.0, through="n3")) for node in ("n1", "n2")]
+        assert [outcome["in_doubt"] for outcome in asked] == [False, True]
+
+
+@pytest.mark.cluster
+def test_a_crash_ends_the_wait_for_a_join_and_no_other_node_loses_its_data_then(kept):
+    kept.call("n1", "ask", "crash")
+    kept.once(NodeExited, node="n1")
+    kept.do(ChangeMembers("n1", "remove"))
+    assert (
+        "in 1 attempt; the last, on n1, which had exited" in kept.attempt(ChangeMembers("n1", "await")).error
+    )
+    assert kept.do(ChangeMembers("n2", "remove"))["why"] == "n1 had not joined again."
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_task_waits_for_a_node_that_a_fault_has_stopped(kept):
+    kept.do(Kill("n1"))
+    kept.do(Maintain("n1", "task", "third-time"))
+    ticket = kept.cluster.perform(Maintain("n1", "task", "third-time", stop=True))
+    for _ in range(2):  # each takes as long as a task is tried on a node that runs
+        assert maintain(kept, "n2", "never").error
+    kept.do(Restart("n1"))
+    assert kept.once(ActionDone, ticket=ticket).outcome["successes"] == 1
 
 
 @pytest.mark.cluster
@@ -111,7 +148,19 @@ def test_the_folder_is_emptied_last(live, first):
     entry = PlannedFault("m", "membership", 1.0, 1.0, parameters={"live": live})
     fault = find_fault(run.resolved.system, "membership").make().with_parameters(entry)
     injection = fault.begin(entry, ClusterView(run.resolved.cluster(run.spec)), Random(0))
-    assert [type(each) for each in injection.begin] == [*first, SpoilDisk]
+    assert [type(each) for each in injection.begin] == first
+    assert (injection.end[0].step, type(injection.end[1]), injection.in_order) == ("remove", SpoilDisk, True)
+
+
+@pytest.mark.parametrize(
+    ("parameters", "view"), [({}, {"under_way": {"membership"}}), ({"cut_off": True}, {"hit": {"n1"}})]
+)
+def test_a_change_waits_for_another_to_end_and_for_its_partition_to_begin(parameters, view):
+    run = prepare(RunOptions(f"{TOY}:Kept", faults=()))
+    entry = PlannedFault("m", "membership", 1.0, 1.0, parameters=parameters)
+    fault = find_fault(run.resolved.system, "membership").make().with_parameters(entry)
+    with pytest.raises(UnresolvedTargetError):
+        fault.begin(entry, ClusterView(run.resolved.cluster(run.spec), **view), Random(0))
 
 
 def test_a_task_is_planned_like_any_fault_and_has_to_be_survived():

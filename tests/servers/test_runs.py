@@ -285,3 +285,12 @@ def test_two_runs_of_an_ordinary_user_leave_each_other_alone(namespaces, wait_un
                 first.terminate()
             for output in (first.communicate()[0], second):
                 assert_checks_passed(json.loads(output))
+
+
+@pytest.mark.slow
+def test_two_stops_of_one_node_that_overlap_both_end(tmp_path):
+    stops = plan(tmp_path, {"fault": "stop", "at": 0.5, "for": 1}, {"fault": "stop", "at": 1, "for": 0.51})
+    done = splitbrain(
+        "run", f"{TOY}:Toy", "--on=local", "--plan", stops, "--rate=30", "--json", folder=tmp_path
+    )
+    assert {gate["gate"]: gate["held"] for gate in json.loads(done.stdout)["gates"]}["faults-ended"]

@@ -144,6 +144,11 @@ class Kept(Toy):
         return f"{node.name} by n{self.number(db)}"
 
 
+class Unwilling(Kept):
+    def remove_node(self, db, node):
+        raise Aborted("n1 has to stay") if node.name == "n1" else TimeoutError
+
+
 class Fragile(Toy):
     """A server that crashes if it is compacted in the mode `lazy`, which only a search would set."""
 

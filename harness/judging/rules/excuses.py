@@ -34,6 +34,7 @@ class Condition(Enum):
     DAMAGED = "on its damaged disk"
     WIPED = "on its wiped disk"
     REMOVED = "after its removal from the cluster"
+    IN_DOUBT = "after a request to remove it from the cluster"
 
 
 LEFT_ON_DISK = (Condition.DAMAGED, Condition.WIPED)
@@ -64,12 +65,16 @@ def harms(facts: Facts) -> Iterator[Harm]:
                 yield Harm(fault.fault, action["node"], condition, start, cleared)
 
 
-def _condition(action: Mapping[str, Any]) -> Condition | None:
+def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
     match action:
         case {"action": "SetDisk", "full": True}:
             return Condition.FULL
         case {"action": "FailCall"}:
             return Condition.FAILING
+        case {"action": "ChangeMembers", "outcome": {"in_doubt": True}}:
+            return Condition.IN_DOUBT
+        case {"action": "ChangeMembers", "through": _}:
+            pass  # it was refused
         case {"action": "ChangeMembers"}:
             return Condition.REMOVED
         case {"action": "SpoilDisk", "how": "wipe"}:
@@ -86,6 +91,8 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
     for harm in harms(facts):
         if harm.node != node.name or life.end < harm.start:
             continue
+        if harm.condition is Condition.IN_DOUBT:
+            return harm  # nobody has added it again, and it may learn of its removal at any time
         served_again = _served_again(facts, node, harm.cleared)
         if harm.condition in LEFT_ON_DISK:
             # Nodes that run in our runtime are tested for just this, so only servers may refuse.
@@ -168,6 +175,8 @@ def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) ->
                 (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),
             )
     for harm in harms(facts):
+        if harm.condition is Condition.IN_DOUBT and (harm.node in nodes or not nodes):
+            return Excuse(Cause.DID_NOT_SERVE, f"a request may have removed {harm.node} from the cluster")
         if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
             continue
         if harm.fault not in facts.system.tolerated():

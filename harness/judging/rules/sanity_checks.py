@@ -164,6 +164,9 @@ def _why_not(facts: Facts, record: FaultRecord) -> str:
         return record.error
     if record.began is None:
         return "it never began"
+    for seen in record.evidence:
+        if seen.get("step") == "remove" and "why" in seen["outcome"]:
+            return str(seen["outcome"]["why"])
     if facts.is_running_system and (why := parts.running_rules.why_no_command_counts(record)):
         return why
     if record.took_effect is False and record.fault == "partition" and record.nodes:

@@ -89,10 +89,22 @@ def _awaits_first_service(facts: Facts) -> bool:
     )
     if not is_all_asked and waited < SETTLE:
         return True
+    if facts.system.leaders and _only_a_leader_serves(facts):
+        return False
     # A node that still refuses after the time for a recovery is a standby.
     return waited < facts.recovery and any(
         most_at_once(tracks.values(), facts.quiet) < len(tracks) for tracks in facts.tracks.values()
     )
+
+
+def _only_a_leader_serves(facts: Facts) -> bool:
+    """Return whether each kind of operation is served by all nodes, or by one while the others refuse it."""
+    for tracks in facts.tracks.values():
+        idle = [track for track in tracks.values() if not track.last_served()]
+        do_refuse = all(attempt.status == "fail" for track in idle for attempt in track)
+        if idle and not (do_refuse and len(idle) == len(tracks) - 1):
+            return False
+    return True
 
 
 def _awaits_first_jobs(facts: Facts) -> bool:

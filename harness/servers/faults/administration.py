@@ -1,4 +1,4 @@
-"""Faults that a server adapter defines: maintenance tasks, commands on a node, and membership changes."""
+"""Faults that a server adapter defines: maintenance tasks, and commands on a node."""
 
 from __future__ import annotations
 
@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, Annotated, ClassVar
 from msgspec import Meta
 from msgspec.structs import replace
 
-from ...backends.base import ChangeMembers, Kill, Maintain, Restart, RunCommand, SpoilDisk
+from ...backends.base import Kill, Maintain, Restart, RunCommand
 from ...errors import UsageError
 from ...faults.base import Draw, Fault, Injection, Room
 from ...faults.evidence import Evidence, actions_succeeded
-from ...faults.kinds.membership import check_one_target
 from ...faults.targets import Cluster, ClusterView, choose, read_aim, resolve
 from ..adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
 from ..roles import CommandFault  # noqa: TC001  as above
@@ -55,9 +54,9 @@ class Maintenance(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Start the task on the target, a random node by default."""
         if self.task.on_leader:  # each attempt looks for the leader anew, so it can begin without one
-            own = view.cluster.sets.get(self.role, view.nodes)
-            leading = tuple(node for node in view.leading[view.cluster.leaders[0]] if node in own)
-            nodes = leading[:1] or choose(view, random, 1, own)
+            of_role = view.cluster.sets.get(self.role, view.nodes)
+            leading = tuple(node for node in view.leading[view.cluster.leaders[0]] if node in of_role)
+            nodes = leading[:1] or choose(view, random, 1, of_role)
         else:
             nodes = _targets(entry, view, random, self.role)
         return Injection(
@@ -123,42 +122,6 @@ def _targets(entry: PlannedFault, view: ClusterView, random: Random, role: str) 
     if entry.target is None and role:
         return choose(view, random, 1, view.cluster.sets[role])
     return resolve(entry, view, random, default=1)
-
-
-@dataclass(frozen=True)
-class ServerMembership(Fault):
-    """Kill a server, remove it from the cluster and empty its folder. At the end, add it and start it.
-
-    With `live` it is removed first and killed afterwards. The folder is emptied only once the removal is
-    confirmed: a member that forgets what it acknowledged would break any consensus protocol.
-    """
-
-    name = "membership"
-    summary = "remove a server from the cluster, and add it again with an empty folder"
-    minimum_nodes = 3
-    stops_nodes = True
-    overlaps = False  # a server that can't reach its peers may refuse to join
-    live: bool = False
-
-    def draw(self, random: Random, room: Room) -> Draw:
-        """Draw the leader and a random server in turn."""
-        leaders = room.cluster.leaders
-        target = leaders[0] if room.turn % 2 == 0 and leaders else room.target("one")
-        return Draw(target, {"live": True} if random.random() < 0.5 else {})
-
-    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        del cluster
-        check_one_target(entry)
-
-    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Remove the target, a random server by default. The actions on one node are performed in order."""
-        (node,) = resolve(entry, view, random, default=1)
-        kill, remove = Kill(node), ChangeMembers(node, "remove")
-        return Injection(
-            nodes=(node,),
-            begin=(*((remove, kill) if self.live else (kill, remove)), SpoilDisk(node, "replace")),
-            end=(ChangeMembers(node, "add"), Restart(node), ChangeMembers(node, "await")),
-        )
 
 
 def throughout(entry: PlannedFault, task: Fault) -> PlannedFault:

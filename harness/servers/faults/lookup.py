@@ -13,7 +13,8 @@ from ...plugins import registry
 from ...running.faults import shell_fault
 from ..adapter import Servers
 from ..roles import clients_role, command_faults, roles_of
-from .administration import ServerMembership, command_fault, maintenance_fault
+from .administration import command_fault, maintenance_fault
+from .membership import ServerMembership
 from .upgrade import Upgrade
 
 if TYPE_CHECKING:
