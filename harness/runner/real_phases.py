@@ -24,9 +24,11 @@ from splitbrain.systems.contract import SECOND
 from .. import parts
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
+from ..faults.kinds.process import Kill
 from ..generators import Liftable, time_limit
 from ..judging.rules import waiting
 from ..judging.rules.exits import stay_up_time
+from ..judging.rules.service import owes_service
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
@@ -95,6 +97,8 @@ class RealRun:
         self._ending = Ending()
         self._stopped = ""
         """Why nothing that remains of the run could change its verdict."""
+        self._last_look = 0
+        """Until when final reads go on although the run has stopped. They may show a second bug."""
         self._next_watch = 0
         self._holdups = Holdups()
         self._forget_starvation()
@@ -109,7 +113,9 @@ class RealRun:
         else:
             self._inject_faults()
         self._heal()
-        if not self._ending.stuck:
+        if self.crash is not None and self._has_survivors():
+            self._await_survivors()
+        elif not self._ending.stuck:
             # Final operations that await the nodes' notes, as a drain of jobs does, take the time they need.
             self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
         phases.drain()
@@ -278,6 +284,28 @@ class RealRun:
             self._reconnect()
             has_recovered(self._now())
 
+    def _has_survivors(self) -> bool:
+        """Return whether the nodes that have not crashed should elect a leader that has all the data."""
+        facts = self._facts()
+        has_servers = any(node.is_server for node in self._nodes.values())
+        fails_over = bool(facts.system.leaders) and Kill.name in facts.system.tolerated()
+        return has_servers and fails_over and self._phases.nemesis.status.settled and owes_service(facts)
+
+    def _await_survivors(self) -> None:
+        """If the other nodes serve in time after a crash, allow the final reads: data may be lost too."""
+        began, recovery = self._now(), self._facts().recovery
+
+        def has_served() -> bool:
+            return self._recorder.attempts.all.first_served(began) is not None
+
+        end = began + recovery
+        self._phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
+        if has_served():
+            self._last_look = self._now() + WAIT_FACTOR * recovery
+
+    def _is_over(self) -> bool:
+        return bool(self._stopped) and self._now() >= self._last_look
+
     def _reconnect(self) -> None:
         """Give each client a new connection, since a server may keep its old ones and accept no more."""
         phases, facts = self._phases, self._facts()
@@ -306,7 +334,7 @@ class RealRun:
 
         Idle time is skipped only if `waiting_since` says since when they have been waiting for the system.
         """
-        if self._stopped:
+        if self._is_over():
             return
         recorder, interpreter, facts = self._recorder, self._phases.interpreter, self._facts()
         began, duration = facts.now, self._spec.plan.duration
@@ -320,7 +348,7 @@ class RealRun:
 
         def deadline() -> int:
             if self._is_pointless(self._now(), began):
-                return began
+                return max(began, self._last_look)
             return min(max(horizon, recorder.last_news) + silence, began + limit)
 
         def meanwhile(now: int) -> None:
@@ -340,7 +368,7 @@ class RealRun:
             self._record(cut=f"none of them had a new result for {silence // SECOND} s")
 
     def _read_back(self) -> None:
-        if self._stopped or self._phases.cut_short or not self._recorder.attempts.all.last_served():
+        if self._is_over() or self._phases.cut_short or not self._recorder.attempts.all.last_served():
             return
         rounds = KeyRounds(
             self._phases, self._recorder, self._workload, self._options, self._facts, self._final
