@@ -59,7 +59,8 @@ def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixe
 def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
     source = RandomCases(paxos, 0, Progress())
     plans = [source.next_case(60, may_be_heavy=False).plan(paxos) for _ in range(16)]
-    assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys()
+    assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys() - {"blackout"}
+    assert "blackout" in plans[0].fault_names
 
 
 def test_episodes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
@@ -89,8 +90,8 @@ def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
 def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_faults():
     space = open_space(RunOptions("etcd"))
     source = RandomCases(space, 0, Progress())
-    plans = [source.next_case(60, may_be_heavy=False).plan(space) for _ in range(12)]
-    weather = [plan.faults for plan in plans if plan.dense]
+    cases = [source.next_case(60, may_be_heavy=False) for _ in range(16)]
+    weather = [case.episodes[0].faults for case in cases[1::4]]
     assert [faults[0].fault for faults in weather] == ["lossy", "slow", "lossy", "slow-disk"]
     for first, *others in weather:
         assert (first.target, first.lasts > 10) == ("all", True)

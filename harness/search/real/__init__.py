@@ -4,7 +4,7 @@ It varies whatever the user doesn't fix:
 
     workload, settings  the adapter's `workloads` and `variations`
     size, load          a cluster of three that has a leader (`leads`) sometimes gets five nodes; some runs
-                        have three times the clients and ten times the rate
+                        have three times the clients and ten times the rate, and many have a lower rate
     faults              those of `tolerates`, maintenance and membership; up to three overlap, besides
                         maintenance
     their length        from 0.25 s to twice `recovery` (at most 40 s); a slow disk may stall for all of it.
@@ -13,10 +13,14 @@ It varies whatever the user doesn't fix:
 
 A search has time for only dozens of real runs, so it does not leave them all to chance:
 
-- The first run has the default settings, size and workload.
+- The first run has the default settings, size and workload, and begins with a restart of all nodes. Many
+  later runs end with one.
 - It tries every fault early, on every role, and then every pair of faults.
-- Every third run has loss, delay or slow disks on all nodes from beginning to end, and quick faults on top.
-  That is how a write comes to reach only one replica. The server need not serve meanwhile.
+- Every third or fourth run begins with loss, delay or slow disks on all nodes, and quick faults on top. That
+  is how a write comes to reach only one replica. The server need not serve meanwhile.
+- If the system has membership changes or tolerates disk errors, every fourth run is about those. It asks a
+  cut-off leader to remove the others, replaces several nodes among other faults, or lets all nodes run on
+  after an error of their disks.
 - If the system has several roles, the first run has a dense load and loses many messages.
 - With three nodes or more, every third run ends in a chase, if there is time for one.
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.

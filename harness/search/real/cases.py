@@ -36,7 +36,7 @@ HARSH_TAIL_SECONDS = 1.2
 """Nobody waits for the system to recover from a harsh case, but it mostly does so within this time."""
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
 DENSE = "dense"
-"""The `length` of an episode that fills its run, with faults that don't wait for each other."""
+"""The `length` of an episode whose faults don't wait for each other, and so may hide each other."""
 
 
 class Load(NamedTuple):
@@ -58,8 +58,6 @@ class Episode:
     faults: tuple[PlannedFault, ...]
     length: str
     """The class of the main fault's length, such as "blink"."""
-    is_last: bool = False
-    """Whether it ends in a way that no other fault may disturb, such as a node that joins."""
     at_crash_points: bool = False
     """Whether the main fault strikes again and again at calls on the disk, instead of lasting."""
     points: tuple[list[str], ...] = ()

@@ -27,6 +27,7 @@ from splitbrain.systems.external import External
 from splitbrain.systems.program import Program
 
 from ...backends.capabilities import FOREIGN, STEPS, can
+from ...faults.kinds.process import Blackout
 from ...faults.plan import PlannedFault, Trigger
 from ...faults.targets import split_aim
 from ..generate.cases import draw, surveyed
@@ -81,7 +82,8 @@ class DenseCases:
         limits = Limits(
             fixed.nodes,
             fixed.workload,
-            tuple(self._faults),
+            # The simulator's cases have power cuts of all nodes anyway.
+            tuple(name for name in self._faults if name != Blackout.name or space.has_named_faults),
             fixed.promises,
             fixed.settings,
             fixed.workload_options,

@@ -25,8 +25,9 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import OWN_FILES, can
 from ...faults.base import CONNECTION_FAULTS
+from ...faults.crash_points import FAILING_SECONDS, MIN_RUN_ON_FRACTION
 from ...faults.kinds.disk import DiskError, FullDisk
-from ...faults.kinds.process import Kill, Pause, PowerCut
+from ...faults.kinds.process import Blackout, Kill, Pause, PowerCut
 from ...faults.plan import PlannedFault
 from ...servers.faults.administration import Maintenance, throughout
 from ...servers.faults.upgrade import Upgrade
@@ -35,7 +36,7 @@ from .chases import CHASE, chase
 from .points import Points
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from .space import RealSpace
 
@@ -60,8 +61,14 @@ MOST_EPISODES = 10
 CHASE_PERIOD = 3
 """Of so many cases, the second ends in a chase."""
 OPENING_SECONDS = 10.0
+RESTART_SHARE, RESTARTS_SECONDS = 0.4, 3.0
+"""The first case begins with restarts of all nodes for this long, and this share of the cases ends so."""
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
 """This share of the cases begins with a series at crash points that were never hit, while there are any."""
+VARIED_SHARES = (0.3, 0.9)
+LIGHT_SHARE, LIGHT_RATE = 0.7, 100.0
+"""This share of the cases sends no more operations a second. Load is most of what a run costs, so the machine
+has room for more clusters, and with them for more faults."""
 CANDIDATES = 20
 """Random episodes of which the least tried is taken."""
 LONG_BONUS = 0.5
@@ -80,18 +87,20 @@ class CaseGenerator:
         self.throughput: float | None = None
         """Operations a second that the last run under heavy load reached."""
         self._tried: Counter[tuple[object, ...]] = Counter()
-        self._space = space
+        self.space = space
         self._random = Random(f"real-search/{seed}")
         self.seeds = count(seed)
         self._tasks = space.tasks
-        self._others = [name for name in space.faults if name not in self._tasks]
+        self._disruptions = [name for name in space.faults if name not in self._tasks]
+        self._main_faults = self._disruptions or self._tasks
+        self._fresh_cases = 0
 
     def opening(self, seconds: float) -> RealCase | None:
         """Return the case with which a search of an application begins: dense load, and many lost messages.
 
         Races and careless retries need no more than that, and show within seconds.
         """
-        space = self._space
+        space = self.space
         strikes = [name for name, fault in space.faults.items() if fault.name in CONNECTION_FAULTS]
         if len(space.system.roles) == 1 or not strikes:
             return None
@@ -102,11 +111,9 @@ class CaseGenerator:
             self._tried.update(combinations(case, episode))
         return _arranged(case, episodes)
 
-    def fresh(
-        self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
-    ) -> RealCase:
-        """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
-        space, random = self._space, self._random
+    def blank(self, *, may_be_heavy: bool = True, is_plain: bool = False) -> RealCase:
+        """Return a case without faults. A plain one has the default workload, size, settings and load."""
+        space, random = self.space, self._random
         usual_size, *other_sizes = space.rooms
         case = RealCase(
             seed=next(self.seeds),
@@ -118,40 +125,83 @@ class CaseGenerator:
         if is_plain:
             case = RealCase(case.seed, space.workloads[0], usual_size, {}, is_heavy=False)
         self._tried["workload", case.workload] += 1
-        tasks = self._some_tasks()
+        return case
+
+    def lightened(self, case: RealCase) -> RealCase:
+        """Return a case with a light load, unless the user has chosen its rate, or it is to be heavy."""
+        may_slow_down = self.space.varies_load and self.space.usual[case.workload].spec.rate > LIGHT_RATE
+        return replace(case, rate=LIGHT_RATE) if may_slow_down and not case.is_heavy else case
+
+    def fresh(
+        self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
+    ) -> RealCase:
+        """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
+        case, tasks = self.blank(may_be_heavy=may_be_heavy, is_plain=is_plain), self.some_tasks()
+        self._fresh_cases += 1
         if outage := self._skipped_outage(case, seconds):
             return outage
         if may_be_heavy and self._outage_is_due(seconds):
             return self._outage(case, tasks)
-        if Upgrade.name in space.faults:  # first, so that the other faults meet mixed versions
+        if not is_plain and self._random.random() < LIGHT_SHARE:
+            case = self.lightened(case)
+        if Upgrade.name in self.space.faults:  # first, so that the other faults meet mixed versions
             upgrade = self.fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
             case = _arranged(case, [Episode((upgrade,), "blink")])
-        case = self._aimed(case, seconds)
-        enough = min(CASE_LENGTH * space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
-        while space.faults and len(case.episodes) < MOST_EPISODES:
+        if self._fresh_cases == 1:
+            case = _arranged(case, (*case.episodes, *self.restart_of_all(case)))
+        case = self.with_episodes(self._aimed(case, seconds), tasks, seconds)
+        return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
+
+    def with_episodes(self, case: RealCase, tasks: Sequence[str], seconds: float) -> RealCase:
+        """Add the least tried episodes until a case is long enough, and maybe a restart of all nodes."""
+        enough = min(CASE_LENGTH * self.space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
+        while self.space.faults and len(case.episodes) < MOST_EPISODES:
             left = seconds - sum(episode.seconds for episode in case.episodes)
             case = _arranged(case, (*case.episodes, self._least_tried(case, tasks, left)))
-            if not self._addable(case) or sum(each.seconds for each in case.episodes) >= enough:
+            if sum(episode.seconds for episode in case.episodes) >= enough:
                 break
-        return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
+        if seconds > 2 * enough and self._random.random() < RESTART_SHARE:
+            return _arranged(case, (*case.episodes, *self.restart_of_all(case)))
+        return case
+
+    def restart_of_all(self, case: RealCase) -> Iterator[Episode]:
+        """Yield an episode that takes all nodes of a cluster down at once, if the system tolerates that.
+
+        As long as one node stays up, it makes up for whatever the others get wrong when they start.
+        """
+        space = self.space
+        is_cluster = len(space.system.roles) == 1 and len(space.rooms[case.nodes][0].nodes) > 1
+        if Blackout.name in space.faults:
+            fault = self.fault(case, Blackout.name, 0.0, SHORTEST_SECONDS)
+        elif is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated():
+            fault = PlannedFault("", Kill.name, SHORTEST_SECONDS, 0.0, target="all")
+        else:
+            return
+        episode = Episode((fault,), "blink")
+        if self._can_strike(fault.fault):
+            episode = Episode(
+                (structs.replace(fault, lasts=RESTARTS_SECONDS),), "short", at_crash_points=True
+            )
+        self._tried["fault", Blackout.name] += 1
+        yield episode
 
     def _with_chase(self, case: RealCase, seconds: float) -> RealCase:
         """Add a partition that follows the serving node to some cases, beside the episodes that they have."""
-        cluster = self._space.rooms[case.nodes][0].cluster
+        cluster = self.space.rooms[case.nodes][0].cluster
         self._tried[CHASE,] += 1
         is_due = self._tried[CHASE,] % CHASE_PERIOD == 2 and len(cluster.members) >= 3
-        episode = chase(self._space, Random(f"chase/{case.seed}")) if is_due else None
+        episode = chase(self.space, Random(f"chase/{case.seed}")) if is_due else None
         return _arranged(case, (*case.episodes, episode)) if episode and episode.seconds <= seconds else case
 
-    def try_again(self, case: RealCase) -> None:
-        """Take back what a case has tried, because its run decided nothing."""
-        for episode in case.episodes:
-            self._tried -= Counter(("fault", name) for name in episode.names)
+    def try_again(self, faults: Iterable[str]) -> None:
+        """Count some faults as untried, because their run decided nothing or they had no effect in it."""
+        for name in faults:
+            del self._tried["fault", name]
 
     def _aimed(self, case: RealCase, seconds: float) -> RealCase:
         """Maybe add an episode with the maintenance that leads to crash points that were never hit."""
         random = self._random
-        strikes = [name for name in self._others if self._can_strike(name)]
+        strikes = [name for name in self._disruptions if self._can_strike(name)]
         if not (self._points and strikes and seconds > 2 * AIMED_SECONDS and random.random() < AIMED_SHARE):
             return case
         if (aim := self._points.aim(random)) is None:
@@ -160,7 +210,7 @@ class CaseGenerator:
         name = min(_shuffled(strikes, random), key=lambda name: self._tried["aimed", name])
         main = self.fault(case, name, 0.0, AIMED_SECONDS, may_be_wild=False)
         tasks = [self.fault(case, task, 0.0, AIMED_SECONDS) for task in sorted(aim.tasks)]
-        faults = (main, *(throughout(task, self._space.faults[task.fault]) for task in tasks))
+        faults = (main, *(throughout(task, self.space.faults[task.fault]) for task in tasks))
         episode = Episode(faults, "short", at_crash_points=True, points=tuple(aim.points))
         self._tried.update([("aimed", name), *combinations(case, episode)])
         return _arranged(case, (*case.episodes, episode))
@@ -180,29 +230,28 @@ class CaseGenerator:
         kept = random.choice(fitting)
         change = random.choice(["load", "company", "length", "neighbour"])
         if change == "load":
-            is_heavy = self._space.varies_load and may_be_heavy and not case.is_heavy
+            is_heavy = self.space.varies_load and may_be_heavy and not case.is_heavy
             case = replace(case, is_heavy=is_heavy, settings=self._settings())
         elif change == "company":
-            kept = self._episode(case, kept.faults[0], kept.length, self._some_tasks())
+            kept = self._episode(case, kept.faults[0], kept.length, self.some_tasks())
         elif change == "length":
             length = random.choice([each for each in LENGTHS if each != kept.length])
-            main = self.fault(case, kept.faults[0].fault, 0.0, self._seconds(length))
-            kept = self._episode(case, main, length, self._some_tasks())
+            main = self.fault(case, kept.faults[0].fault, 0.0, self.seconds_of(length))
+            kept = self._episode(case, main, length, self.some_tasks())
         self._tried.update(combinations(case, kept))
         case, episodes = _arranged(case, [kept]), [kept]
-        if self._addable(case) and (change == "neighbour" or kept.seconds < self._space.system.recovery):
-            episodes.append(self._least_tried(case, self._some_tasks(), seconds - kept.seconds))
+        if self._main_faults and (change == "neighbour" or kept.seconds < self.space.system.recovery):
+            episodes.append(self._least_tried(case, self.some_tasks(), seconds - kept.seconds))
         return _arranged(case, _shuffled(episodes, random))
 
     def _skipped_outage(self, case: RealCase, seconds: float) -> RealCase | None:
         """Return a case with one very long outage, if the search may skip time and one is due."""
-        space = self._space
+        space = self.space
         longest = min(space.usual[case.workload].spec.skip_idle / SECOND, SKIPPING_SPEED * seconds)
         lengths = [length for length in SKIPPED_OUTAGE_SECONDS if length <= longest]
         names = [name for name, fault in space.faults.items() if fault.name in OUTAGE_FAULTS]
-        cases = sum(self._tried["workload", workload] for workload in space.workloads)
         so_far = self._tried[SKIPPED_OUTAGE,]
-        if not lengths or not names or so_far + 1 > SKIPPED_OUTAGE_SHARE * cases:
+        if not lengths or not names or so_far + 1 > SKIPPED_OUTAGE_SHARE * self._fresh_cases:
             return None
         name = min(_shuffled(names, self._random), key=lambda name: self._tried[SKIPPED_OUTAGE, name])
         self._tried.update([(SKIPPED_OUTAGE,), (SKIPPED_OUTAGE, name)])
@@ -210,20 +259,19 @@ class CaseGenerator:
         return _arranged(replace(case, is_heavy=False), [Episode((outage,), SKIPPED_OUTAGE)])
 
     def _outage_is_due(self, seconds: float) -> bool:
-        space = self._space
+        space = self.space
         can_spare = all(room.spare for room in next(iter(space.rooms.values())))
         fits = self._outage_seconds(OUTAGE_LENGTH[1]) <= seconds
-        cases = sum(self._tried["workload", each] for each in space.workloads)
-        is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * cases
+        is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * self._fresh_cases
         return can_spare and fits and is_behind and any(each in space.faults for each in OUTAGE_FAULTS)
 
     def _outage_seconds(self, recoveries: float) -> float:
-        by_time = min(recoveries * self._space.system.recovery, LONGEST_SECONDS)
+        by_time = min(recoveries * self.space.system.recovery, LONGEST_SECONDS)
         by_operations = OUTAGE_OPERATIONS / self.throughput if self.throughput else 0.0
         return max(by_time, min(by_operations, LONGEST_OUTAGE_SECONDS))
 
     def _outage(self, case: RealCase, tasks: Sequence[str]) -> RealCase:
-        random, space = self._random, self._space
+        random, space = self._random, self.space
         names = [each for each in OUTAGE_FAULTS if each in space.faults]
         name = min(names, key=lambda each: self._tried[OUTAGE, case.workload, each])
         self._tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
@@ -236,21 +284,18 @@ class CaseGenerator:
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
 
     def _settings(self) -> dict[str, Any]:
-        """Vary most settings: their usual values have been tested by everyone who runs the server."""
-        variations = self._space.variations.items()
-        return {name: self._random.choice(each) for name, each in variations if self._random.random() < 0.7}
+        """Vary most settings, whose usual values everyone has tested, or few, in case one hides bugs."""
+        variations, share = self.space.variations.items(), self._random.choice(VARIED_SHARES)
+        return {
+            name: self._random.choice(values) for name, values in variations if self._random.random() < share
+        }
 
-    def _some_tasks(self) -> list[str]:
+    def some_tasks(self) -> list[str]:
+        """Draw the maintenance of a case."""
         return [name for name in self._tasks if self._random.random() < 0.4 or not self._tried["fault", name]]
 
-    def _addable(self, case: RealCase) -> list[str]:
-        """Return the faults that a further episode of a case may have. Only one can be its last."""
-        has_last = any(episode.is_last for episode in case.episodes)
-        names = self._others or self._tasks
-        return [name for name in names if not has_last or self._space.faults[name].overlaps]
-
     def _least_tried(self, case: RealCase, tasks: Sequence[str], seconds: float) -> Episode:
-        untried = [name for name in self._addable(case) if not self._tried["fault", name]]
+        untried = [name for name in self._main_faults if not self._tried["fault", name]]
 
         def novelty(episode: Episode) -> tuple[bool, bool, bool, float]:
             scores = [1 / (1 + self._tried[choice]) for choice in islice(combinations(case, episode), 4)]
@@ -259,38 +304,38 @@ class CaseGenerator:
             on_new_role = not untried and not self._tried[_on_role(episode)]
             return episode.seconds <= seconds, on_new_role, is_new and not untried, sum(scores) + bonus
 
-        # A case has room for only one fault that has to be its last, so those can't wait.
-        first = [name for name in untried if not self._space.faults[name].overlaps] or untried
-        best = max((self._random_episode(case, tasks, first) for _ in range(CANDIDATES)), key=novelty)
+        best = max((self._random_episode(case, tasks, untried) for _ in range(CANDIDATES)), key=novelty)
         self._tried.update(combinations(case, best))
         return best
 
     def _random_episode(self, case: RealCase, tasks: Sequence[str], among: Sequence[str]) -> Episode:
-        name = self._random.choice(among or self._addable(case))
+        name = self._random.choice(among or self._main_faults)
         length = self._random.choice(list(LENGTHS))
-        main = self.fault(case, name, 0.0, self._seconds(length))
+        main = self.fault(case, name, 0.0, self.seconds_of(length))
         # A long fault is there to outlast timeouts. But nobody waits for a connection that was reset, and if
-        # the only node is down, nobody is left to wait.
-        resets = self._space.faults[name].name in CONNECTION_FAULTS and not main.parameters.get("silent")
+        # all nodes are down, nobody is left to wait.
+        resets = self.space.faults[name].name in CONNECTION_FAULTS and not main.parameters.get("silent")
         if length == "long" and (resets or self._takes_all_down(case, name)):
-            length, main = "short", structs.replace(main, lasts=round(self._seconds("short"), 3))
+            length, main = "short", structs.replace(main, lasts=round(self.seconds_of("short"), 3))
         return self._episode(case, main, length, [each for each in tasks if each != name])
 
     def _takes_all_down(self, case: RealCase, name: str) -> bool:
-        fault, cluster = self._space.faults[name], self._space.rooms[case.nodes][0].cluster
-        return len(cluster.members) == 1 and fault.stops_nodes and not isinstance(fault, Pause | FullDisk)
+        fault, cluster = self.space.faults[name], self.space.rooms[case.nodes][0].cluster
+        hits_all = len(cluster.members) == 1 or isinstance(fault, Blackout)
+        return hits_all and fault.stops_nodes and not isinstance(fault, Pause | FullDisk)
 
-    def _seconds(self, length: str) -> float:
-        recovery = self._space.system.recovery
+    def seconds_of(self, length: str) -> float:
+        """Draw how long a fault of one of the `LENGTHS` lasts."""
+        recovery = self.space.system.recovery
         unit = recovery if length == "long" else min(recovery, SHORT_FAULTS_UNIT_SECONDS)
         seconds = unit * self._random.uniform(*LENGTHS[length])
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
     def _episode(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
         """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
-        random, recovery = self._random, min(self._space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
+        random, recovery = self._random, min(self.space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
         faults = [main]
-        while self._others and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
+        while self._disruptions and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
             before = faults[-1]
             ends = before.instant + before.lasts
             at = max(before.instant + ALONE_SECONDS, ends - random.uniform(0, min(before.lasts, recovery)))
@@ -298,37 +343,34 @@ class CaseGenerator:
             if self._takes_all_down(case, before.fault):
                 lasts += recovery / 2  # it can take effect only when the node has started again
             has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
-            name = random.choice(self._addable(case))
+            name = random.choice(self._main_faults)
             further = self.fault(case, name, at, lasts, has_leader=has_leader)
             if not any(self._pauses_the_dead(further, earlier) for earlier in faults):
                 faults.append(further)
-        is_last = not self._overlaps(faults[-1])
         at_crash_points = len(faults) == 1 and self._can_strike(main.fault) and main.lasts >= 1.0
         # A kill that lasts tests catching up, which is all that tells it from a power cut.
-        at_crash_points &= random.random() < (
-            0.5 if isinstance(self._space.faults[main.fault], Kill) else 0.7
-        )
+        at_crash_points &= random.random() < (0.5 if isinstance(self.space.faults[main.fault], Kill) else 0.7)
         ends = faults[-1].instant + faults[-1].lasts + ALONE_SECONDS
         for name in tasks:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
             faults.append(self.fault(case, name, at, max(ends - at, 0.6 * recovery)))
-        return Episode(tuple(faults), length, is_last, at_crash_points)
+        return Episode(tuple(faults), length, at_crash_points)
 
     def _pauses_the_dead(self, later: PlannedFault, earlier: PlannedFault) -> bool:
         """Return whether a pause may fall on a node that is down, where it would test nothing."""
-        faults = self._space.faults
+        faults = self.space.faults
         kills = faults[earlier.fault].stops_nodes and not isinstance(faults[earlier.fault], Pause)
         if not kills or not isinstance(faults[later.fault], Pause):
             return False
         return _role_of(later) == _role_of(earlier) or "" in (_role_of(later), _role_of(earlier))
 
     def _can_strike(self, name: str) -> bool:
-        fault = self._space.faults[name]
-        needs_disk = isinstance(fault, PowerCut | DiskError) and can(self._space.system, OWN_FILES)
-        return needs_disk or (isinstance(fault, Kill) and self._space.may_mount)
+        fault = self.space.faults[name]
+        needs_disk = isinstance(fault, PowerCut | DiskError) and can(self.space.system, OWN_FILES)
+        return needs_disk or (isinstance(fault, Kill) and self.space.may_mount)
 
     def _overlaps(self, entry: PlannedFault) -> bool:
-        return self._space.faults[entry.fault].overlaps
+        return self.space.faults[entry.fault].overlaps
 
     def fault(
         self,
@@ -342,12 +384,12 @@ class CaseGenerator:
         turn: int | None = None,
     ) -> PlannedFault:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
-        random, fault = self._random, self._space.faults[name]
-        room = random.choice(self._space.rooms[case.nodes])
+        random, fault = self._random, self.space.faults[name]
+        room = random.choice(self.space.rooms[case.nodes])
         if not has_leader:  # a fault that waits for a leader would never begin
             room = room._replace(cluster=replace(room.cluster, leaders=()))
         # On a majority, a fault that the system doesn't claim to survive would prove nothing.
-        wild = may_be_wild and random.random() < 0.2 and name in self._space.system.tolerated()
+        wild = may_be_wild and random.random() < 0.2 and name in self.space.system.tolerated()
         spare = len(room.nodes) if wild else max(1, room.spare)
         if turn is None:
             turn = random.randrange(2 * len(room.cluster.members))
@@ -358,6 +400,8 @@ class CaseGenerator:
                 target = target.replace("one", "all", 1)  # so that it also meets the node that a fault hits
         elif target in ("one", "minority") and not fault.stops_nodes and random.random() < 0.6:
             target = next(iter(room.cluster.leaders), target) if not parameters.get("shape") else target
+        if isinstance(fault, DiskError):
+            lasts = max(lasts, MIN_RUN_ON_FRACTION * FAILING_SECONDS)
         if fault.name in STALLS and not wild and random.random() < 0.8:
             parameters[STALLS[fault.name]] = round(lasts, 3)
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
@@ -396,8 +440,7 @@ def _pairs(episode: Episode) -> list[tuple[object, ...]]:
 
 
 def _arranged(case: RealCase, episodes: Sequence[Episode]) -> RealCase:
-    """Return a case with these episodes, of which at most one has to be the last."""
-    return replace(case, episodes=tuple(sorted(episodes, key=lambda episode: episode.is_last)))
+    return replace(case, episodes=tuple(episodes))
 
 
 def _shuffled(values: Sequence[Any], random: Random) -> list[Any]:

@@ -1,13 +1,13 @@
 """The usual source of a search's cases: generated ones, and mutants of those that showed something new.
 
-Cases of three kinds take turns. Episodes wait for the system to recover, and so also test that it serves
-(`generate.py`). Weather tests only safety (`weather.py`). Nodes that report their effects mostly get the
-simulator's cases, which have weather of their own (`dense.py`).
+Several kinds of case take turns. Episodes wait for the system to recover, and so also test that it serves
+(`generate.py`). Weather tests only safety while it lasts (`weather.py`). Scenarios combine faults in ways
+that chance would not (`scenarios.py`). Nodes that report their effects mostly get the simulator's cases,
+which have weather and scenarios of their own (`dense.py`).
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import cached_property
 from itertools import count
 from random import Random
@@ -17,6 +17,7 @@ from ...conclusion.tally import by_reason
 from .coverage import Feature, features_of
 from .dense import DenseCases, calmed, has_dense_cases
 from .generate import CaseGenerator
+from .scenarios import scenario_case, scenarios_of
 from .weather import weather_case
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
 WEATHER_PERIOD = 3
-"""Of so many cases of servers, the second has weather."""
+"""Of so many cases of servers, the second has weather. If the system has scenarios, one comes after that."""
 EPISODES_PERIOD = 16
 """Beside dense cases, one in so many has episodes. It takes as long as three of them."""
 BLOCK_SEEDS = 100
@@ -64,8 +65,8 @@ class RandomCases:
             return self._dense.case(next(self._generator.seeds), seconds, wanted)
         if self._has_dense:
             return calmed(self._space, self._episodes(turn, seconds, may_be_heavy=False))
-        if _has_weather(self._space, turn):
-            return weather_case(self._space, next(self._generator.seeds), turn // WEATHER_PERIOD, seconds)
+        if special := _special_case(self._generator, turn, seconds):
+            return special
         opening = None if turn else self._generator.opening(seconds)
         return opening or self._episodes(turn, seconds, may_be_heavy=may_be_heavy)
 
@@ -93,11 +94,14 @@ class RandomCases:
         progress, case = self._progress, case_run.case
         if case_run.result.verdict == "valid":
             tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}
+            if not case.is_dense:  # its run passes only if each took effect, and it knows their aims
+                tested.update(name for episode in case.episodes for name in episode.names)
             self._untested = [name for name in self._untested if name not in tested]
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict["measurements"].get("throughput")
-        if case.seed in progress.undecided and not case.is_dense:
-            self._generator.try_again(case)
+        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
+        if not case_run.findings:
+            self._generator.try_again(faults.intersection(self._untested))
         if run is None:
             return
         features = features_of(run, verdict)
@@ -107,13 +111,19 @@ class RandomCases:
             if case_run.result.verdict == "valid" and not case.is_dense:
                 self._corpus.append((case, features))
         progress.seen.update(features)
-        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
         points = verdict.get("coverage", {}).get("crash_points", ())
         progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
 
 
-def _has_weather(space: RealSpace, turn: int) -> bool:
-    return bool(space.weather) and turn % WEATHER_PERIOD == 1
+def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase | None:
+    """Return the case of a turn if it is one of weather or of a scenario."""
+    has_scenarios = bool(scenarios_of(generator.space))
+    number, place = divmod(turn, WEATHER_PERIOD + has_scenarios)
+    if place == 1 and generator.space.weather:
+        return weather_case(generator, number, seconds)
+    if place == 2 and has_scenarios:
+        return scenario_case(generator, number, seconds)
+    return None
 
 
 def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:
@@ -121,11 +131,9 @@ def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:
 
     The seeds of one block share a generator, so together they cover its combinations as a search does.
     """
-    turn = seed % BLOCK_SEEDS
-    if has_dense_cases(space) and turn % EPISODES_PERIOD:
+    last = seed % BLOCK_SEEDS
+    if has_dense_cases(space) and last % EPISODES_PERIOD:
         return DenseCases(space).case(seed, seconds)
-    if _has_weather(space, turn):
-        return weather_case(space, seed, turn // WEATHER_PERIOD, seconds)
-    generator = CaseGenerator(space, seed - turn)
-    earlier = sum(not _has_weather(space, each) for each in range(turn))
-    return replace([generator.fresh(seconds) for _ in range(earlier + 1)][-1], seed=seed)
+    generator = CaseGenerator(space, seed - last)
+    cases = [_special_case(generator, turn, seconds) or generator.fresh(seconds) for turn in range(last + 1)]
+    return cases[-1]

@@ -12,6 +12,7 @@ from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
 from ...faults.claims import WEATHER, implied_weather, needs_of
 from ...faults.kinds.connections import strikes_for
+from ...faults.kinds.process import Blackout, PowerCut
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
@@ -138,6 +139,8 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
     """Return the faults that were asked for, or else those that the system tolerates and that can work."""
     system, faults = run.resolved.system, {}
     named = (*_claimed(system), *strikes_for(system, run.spec.on)) if asked is None else asked
+    if asked is None and PowerCut.name in named and len(run.spec.members) > 1:
+        named = (*named, Blackout.name)
     for name in (*named, *implied_faults(run.spec.settings)):
         found = find_fault(system, name, beside=system if asked is None else None)
         fault: Fault = found.make()

@@ -1,0 +1,118 @@
+"""Cases that bring about situations which random episodes hardly ever reach. None knows a server or a bug.
+
+    cut-off leader   a leader that is cut off is asked to remove the other nodes
+    changes          one node after another is replaced, among other faults and with restarts in between
+    failing disks    a call fails on the disk of every node, and each takes writes until it is restarted.
+                     With one such node, the others would make up for whatever it has lost
+
+Their faults may hide each other, so they are dense: a run claims only those that were seen to take effect.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import accumulate
+from typing import TYPE_CHECKING
+
+from msgspec import structs
+
+from ...faults.crash_points import FAILING_SECONDS, as_series
+from ...faults.kinds.disk import DiskError
+from ...faults.kinds.partition import Partition
+from ...faults.plan import PlannedFault
+from ...faults.random_plan import SLACK_WINDOW
+from ...servers.faults.membership import ServerMembership
+from ..generate.distributions import draws
+from .cases import DENSE, Episode, RealCase
+from .quick_faults import quick_faults
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ..generate.distributions import Draws
+    from .generate import CaseGenerator
+    from .space import RealSpace
+
+    Scenario = Callable[[CaseGenerator, RealCase, Draws], Iterator[Episode]]
+
+CHANGES = 4
+"""So many nodes are replaced in one run."""
+ASKING_SHARE = 0.6
+"""A cut-off leader is asked only during this share of the cut, so that no request waits until it heals."""
+FAILING_ROUNDS = 3
+RECOVERY_SHARE = 0.5
+"""A guess at the wait after each episode, as a share of the time that the system claims for a recovery."""
+
+
+def scenarios_of(space: RealSpace) -> list[Scenario]:
+    """Return the scenarios for which a search has the faults."""
+    scenarios: list[Scenario] = []
+    if isinstance(space.faults.get(ServerMembership.name), ServerMembership):
+        if type(space.faults.get(Partition.name)) is Partition and len(space.system.roles) == 1:
+            scenarios.append(cut_off_leader)
+        scenarios.append(changes)
+    is_replicated = len(space.system.roles) == 1 and len(next(iter(space.rooms.values()))[0].nodes) > 1
+    if is_replicated and DiskError.name in space.faults and DiskError.name in space.system.tolerated():
+        scenarios.append(failing_disks)
+    return scenarios
+
+
+def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
+    """Return a case of about some seconds at most. `turn` counts these cases, and chooses the scenario.
+
+    Each scenario first has the default settings, so that a bug which an unusual one brings can't hide it.
+    """
+    space, scenarios = generator.space, scenarios_of(generator.space)
+    case = generator.blank(may_be_heavy=False, is_plain=turn < len(scenarios))
+    scenario = scenarios[turn % len(scenarios)]
+    if scenario is not failing_disks:  # a server makes its rarer calls only after many writes
+        case = generator.lightened(case)
+    episodes = list(scenario(generator, case, draws(case.seed, "scenario")))
+    ends = accumulate(episode.seconds + RECOVERY_SHARE * space.system.recovery for episode in episodes)
+    return replace(case, episodes=tuple(episodes[: max(1, sum(end <= seconds for end in ends))]))
+
+
+def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+    """The cut lasts until the others have a new leader, so a correct cluster forgets the requests."""
+    del random
+    system = generator.space.system
+    lasts, shape = system.recovery + SLACK_WINDOW, "leader-alone" if system.leaders else "one-node"
+    cut = PlannedFault("", Partition.name, lasts, 0.0, parameters={"shape": shape})
+    asking = round(ASKING_SHARE * lasts, 3)
+    requests = PlannedFault("", ServerMembership.name, asking, 0.01, parameters={"cut_off": True})
+    yield Episode((cut, requests), DENSE)
+    yield from generator.restart_of_all(case)
+
+
+def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+    """A node reads the members from its log or its snapshot only when it starts, so restarts follow."""
+    tasks = generator.some_tasks()
+    for number in range(1, CHANGES + 1):
+        yield _change(generator, case, random, tasks, has_company=random.random() < 0.5)
+        if number % 2 == 0:
+            yield from generator.restart_of_all(case)
+
+
+def _change(
+    generator: CaseGenerator, case: RealCase, random: Draws, tasks: list[str], *, has_company: bool
+) -> Episode:
+    """Replace a node. Other faults end before it joins, since a server may refuse to join among them."""
+    lasts = generator.seconds_of("short") * (2 if has_company else 0.5)
+    faults = [generator.fault(case, ServerMembership.name, 0.0, lasts, may_be_wild=False)]
+    if has_company:
+        faults += quick_faults(generator, case, random, random.uniform(0.01, 0.2) * lasts, 0.7 * lasts)
+    faults += (generator.fault(case, task, 0.0, lasts) for task in tasks)
+    return Episode(tuple(faults), DENSE)
+
+
+def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+    """Each node has a series of its own. Its disk chooses the calls, the rare and risky ones first."""
+    del random
+    space, tasks = generator.space, generator.some_tasks()
+    cluster, error = space.rooms[case.nodes][0].cluster, PlannedFault("", DiskError.name, 0.0, 0.0)
+    series = as_series(error, space.faults[DiskError.name], cluster, FAILING_SECONDS)
+    assert series.when is not None
+    errors = [structs.replace(series, when=structs.replace(series.when, node=node)) for node in cluster.nodes]
+    for _ in range(FAILING_ROUNDS):
+        upkeep = (generator.fault(case, task, 0.0, FAILING_SECONDS) for task in tasks)
+        yield Episode((*errors, *upkeep), DENSE)

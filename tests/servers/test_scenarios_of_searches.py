@@ -1,0 +1,80 @@
+"""What the first cases of a default search contain. `elected/` shows that they find bugs."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from msgspec import structs
+
+from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.search import Progress
+from splitbrain.search.real.space import open_space
+
+ELECTED = Path(__file__).with_name("elected") / "elected.py"
+
+
+def first_cases(space, count, seed=0):
+    source = RandomCases(space, seed, Progress())
+    return [source.next_case(300, may_be_heavy=True) for _ in range(count)]
+
+
+@pytest.fixture(scope="module")
+def etcd():
+    return open_space(RunOptions("etcd"))
+
+
+@pytest.fixture(scope="module")
+def cases(etcd):
+    return first_cases(etcd, 24)
+
+
+@pytest.mark.parametrize(("system", "fault"), [("etcd", "blackout"), (f"{ELECTED}:Elected", "kill")])
+def test_the_first_fault_of_a_search_restarts_all_nodes(system, fault):
+    space = open_space(RunOptions(system))
+    first = first_cases(space, 1)[0].plan(space).faults[0]
+    assert (first.fault, first.target) == (fault, "all")
+
+
+def test_a_blackout_comes_with_maintenance_and_with_other_faults(etcd):
+    episodes = [episode for case in first_cases(etcd, 60) for episode in case.episodes]
+    company = {name for episode in episodes if "blackout" in episode.names for name in episode.names}
+    assert company & {*etcd.tasks}
+    assert company - {"blackout", *etcd.tasks}
+
+
+def test_the_third_case_asks_a_leader_that_is_cut_off_and_then_restarts_the_nodes(etcd, cases):
+    cut, requests, restart, *_ = cases[2].plan(etcd).faults
+    assert (cut.parameters, requests.parameters) == ({"shape": "leader-alone"}, {"cut_off": True})
+    assert cut.instant < requests.instant < requests.planned_end < cut.planned_end < restart.instant
+    assert restart.fault == "blackout"
+
+
+def test_a_run_replaces_several_nodes_among_other_faults(etcd, cases):
+    changes = [[episode for episode in case.episodes if episode.names[0] == "membership"] for case in cases]
+    assert max(map(len, changes)) >= 4
+    company = {name for episodes in changes for episode in episodes for name in episode.names}
+    assert company - {"membership", *etcd.tasks}
+
+
+def test_the_disks_of_all_nodes_fail_at_once_and_each_node_runs_on(etcd, cases):
+    errors = [[fault for fault in case.plan(etcd).faults if fault.fault == "disk-error"] for case in cases]
+    assert min(fault.lasts for of_case in errors for fault in of_case) > 2
+    assert ["n1", "n2", "n3"] in [
+        [fault.when.node for fault in of_case[:3] if fault.when] for of_case in errors
+    ]
+
+
+def test_cases_with_weather_vary_like_the_others(etcd, cases):
+    weather = [case for case in cases if case.is_dense and case.episodes[0].names[0] in etcd.weather]
+    assert any(case.settings for case in weather)
+    assert len({case.workload for case in weather}) > 1
+    assert any({*case.episodes[0].names} & {*etcd.tasks} for case in weather)
+    assert all(len(case.episodes) > 1 for case in weather)
+
+
+@pytest.mark.slow
+def test_each_of_these_cases_can_be_run(etcd, cases):
+    for case in cases:
+        spec = prepare(replace(case.options(etcd), faults=())).spec
+        assert prepare_again(structs.replace(spec, plan=case.plan(etcd))).spec.faults
