@@ -28,7 +28,7 @@ from ..faults.kinds.process import Kill
 from ..generators import Liftable, time_limit
 from ..judging.rules import waiting
 from ..judging.rules.exits import stay_up_time
-from ..judging.rules.service import owes_service
+from ..judging.rules.service import holders_of_a_role, owes_service
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
@@ -107,7 +107,7 @@ class RealRun:
         """Run all phases, and return how they went. The backend stays open."""
         phases = self._phases
         self._workload.catch_up_seconds = self._facts().system.recovery
-        final = self._workload.final_generator(self._options, random.Random(f"{self._spec.seed}/final"))
+        final = self._final_operations()
         if self._spec.plan.trials:  # they have run, and each has waited for what it struck
             self._record(warm=0)
         else:
@@ -121,6 +121,9 @@ class RealRun:
         phases.drain()
         self._record(final=self._now())
         self._skip_until_ready()
+        if self._last_look or (not self._ending.stuck and _has_one_serving_leader(self._facts())):
+            self._workload.expects_refusals = True
+            final = self._final_operations()
         if final is not None:
             # Other final operations have time limits of their own, which skipping would use up.
             is_drain = bool(self._facts().job_patience)
@@ -301,7 +304,7 @@ class RealRun:
         end = began + recovery
         self._phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
         if has_served():
-            self._last_look = self._now() + WAIT_FACTOR * recovery
+            self._last_look = self._now() + self._facts().patience
 
     def _is_over(self) -> bool:
         return bool(self._stopped) and self._now() >= self._last_look
@@ -322,6 +325,9 @@ class RealRun:
         interpreter.is_held = False
 
     # The end.
+
+    def _final_operations(self) -> Liftable:
+        return self._workload.final_generator(self._options, random.Random(f"{self._spec.seed}/final"))
 
     def _skip_until_ready(self) -> None:
         """Give the time of `--skip-idle` to a system whose usual operations don't show whether it is back."""
@@ -376,3 +382,7 @@ class RealRun:
         if keys := rounds.readable_keys():
             self._record(read_back=self._now(), keys=len(keys))
             self._record(keys=rounds.run(keys))
+
+
+def _has_one_serving_leader(facts: Facts) -> bool:
+    return bool(facts.system.leaders) and holders_of_a_role(facts) == 1

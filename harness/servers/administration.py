@@ -11,7 +11,7 @@ from .operator_calls import NodeState, NotDoneError, Operator, timer
 from .roles import method_of, roles_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from .adapter import ServerNode, Servers
 
@@ -71,7 +71,7 @@ class Administrator:
         task, fault, every = self._adapter.maintenance_tasks[order["task"]], order["fault"], order["every"]
         operator, grace = self.operator, min(2 * self._adapter.recovery, GRACE_SECONDS)
         successes: list[dict[str, Any]] = []
-        is_late = None
+        is_late: Callable[[], bool] | None = None
 
         def choose(_attempt: int) -> ServerNode:
             return (operator.leader(task.role) or node) if task.on_leader else self.route(node)

@@ -97,6 +97,8 @@ class Workload(ABC):
     """Whether its model holds an error or a timeout against the system, unless there was a fault."""
     run_mix: Mix = Mix()
     """Which operations a built-in workload draws. A run sets it."""
+    expects_refusals: bool = False
+    """Whether some nodes will refuse the final operations, as followers may. The run sets it."""
     catch_up_seconds: float = 0.0
     """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
 

@@ -39,13 +39,16 @@ ROUNDS = 8
 """How often the final reads are repeated at most. Each returns all that was ever written."""
 
 
-def after_recovery(write: str, key: str, final: Liftable) -> Liftable:
+def after_recovery(
+    write: str, key: str, final: Liftable, seconds: float = RECOVERY_TIMEOUT_SECONDS
+) -> Liftable:
     """Return `final`, once every client has had a write acknowledged and the replicas had time to catch up.
 
-    `write` names the operation. Its values are greater than any of the run before.
+    `write` names the operation. Its values are greater than any of the run before. It is tried for some
+    `seconds`.
     """
     probe = numbered(gen.each_thread(until_ok({"f": write, "key": key})), write, first=FIRST_PROBE)
-    return gen.phases(gen.time_limit(RECOVERY_TIMEOUT_SECONDS, probe), gen.sleep(QUIET_SECONDS), final)
+    return gen.phases(gen.time_limit(seconds, probe), gen.sleep(QUIET_SECONDS), final)
 
 
 def until_ok(operation: dict[str, str]) -> Liftable:

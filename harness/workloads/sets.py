@@ -14,6 +14,8 @@ from .unusual import other_values, sent_again, with_unusual
 KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
 """Seconds after which a client no longer repeats a final read that failed."""
+REFUSED_SECONDS = 3.0
+"""The same for the last writes and reads, where some clients would wait in vain."""
 READ_SECONDS = 0.1
 """The average time between two reads. Each returns the whole set, so a higher rate brings no more of them."""
 
@@ -40,8 +42,12 @@ class SetWorkload(Workload):
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return one successful read by each client, and more until the replicas have caught up."""
         each = gen.each_thread(until_ok({"f": "final-read", "key": KEY}))
-        reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, each)
-        once = after_recovery("add", KEY, reads)
+        if self.expects_refusals:
+            reads = gen.time_limit(REFUSED_SECONDS, each)
+            once = after_recovery("add", KEY, reads, REFUSED_SECONDS)
+        else:
+            reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, each)
+            once = after_recovery("add", KEY, reads)
         return until_converged(once, reads, self.catch_up_seconds) if self.catch_up_seconds else once
 
 

@@ -81,7 +81,7 @@ def test_a_run_with_a_crash_and_lost_data_reports_both(tmp_path):
     faults = plan(tmp_path, {"fault": "compact", "at": 2, "for": 0.1}, duration=20)
     verdict = verdict_of(tmp_path, "run", "Compacting", "crashes-and-forgets", "--plan", faults)
     assert [check["valid"] for check in verdict["checks"]].count(False) == 2
-    told = splitbrain("check", verdict["run"], folder=tmp_path).stdout
+    told = " ".join(splitbrain("check", verdict["run"], folder=tmp_path).stdout.split())
     assert "the snapshot is whole" in told
     assert "lost" in told
 
