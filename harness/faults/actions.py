@@ -92,9 +92,9 @@ class Performer:
         """Return the earliest timeout."""
         return min(ordered.give_up for ordered in self._open.values()) if self._open else None
 
-    def submit(self, action: Action, done: Done, now: int) -> None:
-        """Perform an action, after those on the same node that were submitted before."""
-        node = None if isinstance(action, UNORDERED) else getattr(action, "node", None)
+    def submit(self, action: Action, done: Done, now: int, *, at_once: bool = False) -> None:
+        """Perform an action `at_once`, or else after those on the same node that were submitted before."""
+        node = None if at_once or isinstance(action, UNORDERED) else getattr(action, "node", None)
         ordered = _Ordered(action, done, node)
         if node is not None:
             if node in self._queues:

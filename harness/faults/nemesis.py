@@ -32,7 +32,7 @@ from msgspec import UNSET
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Action, Arm, Backend, Disarm, Kill, PowerCut, Release
+from ..backends.base import Action, Arm, Backend, Disarm, FailCall, Kill, PowerCut, Release
 from ..backends.events import ActionDone, BackendEvent, NodeExited, NodeNoted, NodeUp, Triggered
 from .actions import Ask, Performer
 from .chase import Chase, Surroundings
@@ -314,22 +314,23 @@ class Nemesis:
             if node != each.triggered and (each.on_disk or node not in self._nodes.down):
                 self._submit(Disarm(node, each.entry.id), now)
 
-    def _release(self, node: str, now: int) -> None:
+    def _release(self, node: str, now: int, *, on_disk: bool) -> None:
         if self._nodes.goes_on(node):
-            self._submit(Release(node), now)
+            # A disk may hold a node that is starting, and then its restart waits for the release.
+            self._performer.submit(Release(node), lambda *_outcome: None, now, at_once=on_disk)
 
     def _fired(self, event: Triggered, now: int) -> None:
         """Begin the fault for the first matching node. Any other node is released at once."""
         self._nodes.stopped(event.node)
         each = self.status.occurrences.get(event.trigger)
         if each is None or each.phase is not Phase.ARMED or each.entry.when is None:
-            self._release(event.node, now)
+            self._release(event.node, now, on_disk=event.where is not None)
             return
         aim = read_aim(each.entry.when.node, self._cluster)
         if aim is not None and aim.kind and event.node not in self._nodes.leading()[aim.kind]:
             # It is armed again before it goes on, so that no effect in between is missed.
             self._arm_on(event.node, each, now, again=True)
-            self._release(event.node, now)
+            self._release(event.node, now, on_disk=each.on_disk)
             return
         each.triggered = event.node
         each.triggered_by = {"node": event.node, "effect": event.effect}
@@ -379,7 +380,7 @@ class Nemesis:
         if each.on_disk:
             # The triggering node is held in a call, and its peers may be unable to come up without it.
             for action in injection.begin:
-                if isinstance(action, Kill | PowerCut):
+                if isinstance(action, Kill | PowerCut | FailCall):
                     self._performer.cut_restart_short(action.node, now)
         self._carry_out(each, "begin", injection.begin, now)
 
@@ -390,7 +391,7 @@ class Nemesis:
         each.due = now if self._closing else max(now, each.ends(now))
         self._say(each, "on", now)
         if each.triggered is not None:
-            self._release(each.triggered, now)
+            self._release(each.triggered, now, on_disk=each.on_disk)
         evidence, left = each.injection.took_effect, (each.due - now) / SECOND
         evidence = replace(evidence, within=min(evidence.within, 0.8 * left))
         sight = self._sight(each)
@@ -445,7 +446,7 @@ class Nemesis:
         """Give up a fault that never began."""
         each.error, each.took_effect, each.phase = error, False, Phase.OVER
         if each.triggered is not None:
-            self._release(each.triggered, now)
+            self._release(each.triggered, now, on_disk=each.on_disk)
         self._say(each, "abandoned", now, error=error)
 
     # Acting.

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from splitbrain.backends.base import Arm, Restart
+from splitbrain.backends.base import Arm, Release, Restart
 from splitbrain.backends.events import Triggered
 from splitbrain.errors import UsageError
 from splitbrain.faults.crash_points import Series, aim_at_crash_points, as_series
@@ -106,3 +106,10 @@ def test_after_the_first_disk_error_of_a_series_the_node_runs_on_and_after_the_n
         first, second = (strikes.next_strike(40 * 10**9, 0, ()).lasts for _ in range(2))
         assert first > 2
         assert second <= 0.5
+
+
+def test_a_node_that_meets_a_withdrawn_strike_while_it_starts_is_released_at_once(stage):
+    staged = stage(Plan(1, 3.0, faults=(PlannedFault("kill", "kill", 0.5, 0.5),)), size=1).run(1.05)
+    staged.cluster.later(0, Triggered("n1", "withdrawn", "fsync log", {"follows": "write"}))
+    assert staged.run(1.1).did((Restart, Release)) == [Restart("n1"), Release("n1")]
+    assert staged.record("kill").cleared is None
