@@ -47,7 +47,7 @@ def test_the_third_case_asks_a_leader_that_is_cut_off_and_then_restarts_the_node
     cut, requests, restart, *_ = cases[2].plan(etcd).faults
     assert (cut.parameters, requests.parameters) == ({"shape": "leader-alone"}, {"cut_off": True})
     assert cut.instant < requests.instant < requests.planned_end < cut.planned_end < restart.instant
-    assert restart.fault == "blackout"
+    assert (restart.fault, restart.target) == ("kill", "all")
 
 
 def test_a_run_replaces_several_nodes_among_other_faults(etcd, cases):

@@ -61,8 +61,8 @@ MOST_EPISODES = 10
 CHASE_PERIOD = 3
 """Of so many cases, the second ends in a chase."""
 OPENING_SECONDS = 10.0
-RESTART_SHARE, RESTARTS_SECONDS = 0.4, 3.0
-"""The first case begins with restarts of all nodes for this long, and this share of the cases ends so."""
+FIRST_RESTARTS, RESTART_SHARE = 2, 0.4
+"""The first case begins with so many restarts of all nodes, and this share of the cases ends with one."""
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
 """This share of the cases begins with a series at crash points that were never hit, while there are any."""
 VARIED_SHARES = (0.3, 0.9)
@@ -148,7 +148,7 @@ class CaseGenerator:
             upgrade = self.fault(case, Upgrade.name, 0.0, SHORTEST_SECONDS, may_be_wild=False)
             case = _arranged(case, [Episode((upgrade,), "blink")])
         if self._fresh_cases == 1:
-            case = _arranged(case, (*case.episodes, *self.restart_of_all(case)))
+            case = _arranged(case, (*case.episodes, *FIRST_RESTARTS * self.restart_of_all(case)))
         case = self.with_episodes(self._aimed(case, seconds), tasks, seconds)
         return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
 
@@ -164,26 +164,20 @@ class CaseGenerator:
             return _arranged(case, (*case.episodes, *self.restart_of_all(case)))
         return case
 
-    def restart_of_all(self, case: RealCase) -> Iterator[Episode]:
-        """Yield an episode that takes all nodes of a cluster down at once, if the system tolerates that.
+    def restart_of_all(self, case: RealCase, *, cuts_power: bool = True) -> list[Episode]:
+        """Return an episode that takes all nodes of a cluster down at once, if the system tolerates that.
 
-        As long as one node stays up, it makes up for whatever the others get wrong when they start.
+        As long as one node stays up, it makes up for whatever the others get wrong when they start. Without
+        `cuts_power` a kill is preferred, which spares the run the cost of the faulty disk.
         """
         space = self.space
         is_cluster = len(space.system.roles) == 1 and len(space.rooms[case.nodes][0].nodes) > 1
-        if Blackout.name in space.faults:
-            fault = self.fault(case, Blackout.name, 0.0, SHORTEST_SECONDS)
-        elif is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated():
-            fault = PlannedFault("", Kill.name, SHORTEST_SECONDS, 0.0, target="all")
-        else:
-            return
-        episode = Episode((fault,), "blink")
-        if self._can_strike(fault.fault):
-            episode = Episode(
-                (structs.replace(fault, lasts=RESTARTS_SECONDS),), "short", at_crash_points=True
-            )
-        self._tried["fault", Blackout.name] += 1
-        yield episode
+        can_kill = is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated()
+        if Blackout.name in space.faults and (cuts_power or not can_kill):
+            self._tried["fault", Blackout.name] += 1
+            return [Episode((self.fault(case, Blackout.name, 0.0, SHORTEST_SECONDS),), "blink")]
+        kill = PlannedFault("", Kill.name, SHORTEST_SECONDS, 0.0, target="all")
+        return [Episode((kill,), "blink")] if can_kill else []
 
     def _with_chase(self, case: RealCase, seconds: float) -> RealCase:
         """Add a partition that follows the serving node to some cases, beside the episodes that they have."""

@@ -81,7 +81,7 @@ def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> I
     asking = round(ASKING_SHARE * lasts, 3)
     requests = PlannedFault("", ServerMembership.name, asking, 0.01, parameters={"cut_off": True})
     yield Episode((cut, requests), DENSE)
-    yield from generator.restart_of_all(case)
+    yield from generator.restart_of_all(case, cuts_power=False)
 
 
 def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
@@ -90,7 +90,7 @@ def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator
     for number in range(1, CHANGES + 1):
         yield _change(generator, case, random, tasks, has_company=random.random() < 0.5)
         if number % 2 == 0:
-            yield from generator.restart_of_all(case)
+            yield from generator.restart_of_all(case, cuts_power=False)
 
 
 def _change(
