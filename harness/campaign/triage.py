@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from ..compat.findings import current_id
-from ..findings.catalog import CLOSED, OPEN_STATES, Finding, failing_change, findings, moves
+from ..findings.catalog import CLOSED, OPEN_STATES, Finding, failing_change, findings, is_older_than_fix, moves
 from ..findings.fingerprint import broader_ids
 from ..findings.marks import Remark, read_remarks
 from ..findings.nights import Change, Night, read_nights
@@ -120,7 +120,8 @@ def what_was_found(
         if runs or other or (own and (own.is_failing or each.state not in CLOSED)):
             subjects = {subject_of(run) for run in runs} or {(each.system, ())}
             of = sum(ran.get(subject, 0) for subject in subjects)
-            finding = _after_night(each, _night(campaign, each, own, other, runs=len(runs), of=of))
+            night = _night(campaign, each, own, other, runs=len(runs), of=of)
+            finding = _after_night(each, night, campaign.store)
             found.append(_found(campaign, _expected(finding, runs, campaign.plan.known, today), runs, of))
     found.sort(key=lambda each: (not each.is_wanting, NEWS_FIRST.index(each.night.change), -each.runs))
     return found, len({run.number for runs in groups.values() for run in runs})
@@ -156,13 +157,15 @@ def _night(
     return structs.replace(night, change="new" if is_new else failing_change(finding))
 
 
-def _after_night(finding: Finding, night: Night) -> Finding:
+def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
     state = finding.state
     if night.change == "gone":
         state = "gone"
     elif night.is_failing and state == "gone":
         is_known = finding.remark.known_until and night.started[:10] <= finding.remark.known_until.isoformat()
         state = "known" if is_known else "returned"
+    elif night.is_failing and state == "fixed" and not is_older_than_fix(finding.remark, night.revision, store):
+        state = "returned"  # whatever the date of its mark, which another machine's clock may have given
     return replace(finding, state=state, nights=(*finding.nights, night))
 
 

@@ -348,11 +348,22 @@ def _state(
     return "seeded" if all(row["bugs"] for row in seen) else "new" if gone is None else "returned"
 
 
+def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
+    """Return whether a revision is an unchanged ancestor of the commit that fixed a finding.
+
+    It is not enough that it lacks that commit: a squash, a rebase or a cherry-pick gives a fix another one.
+    """
+    if not revision or revision.endswith("-dirty") or is_part_of(remark.fixed_by, revision, store):
+        return False
+    return bool(is_part_of(revision, remark.fixed_by, store))
+
+
 def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
-    """Return whether a finding was seen in code with its fix, or without a revision, after the fix."""
-    known = is_part_of(remark.fixed_by, row["revision"], store) if row["revision"] else None
-    if known is not None:
-        return known
+    """Return whether a finding was seen in code with its fix, or since its mark in code that may have it."""
+    if row["revision"] and is_part_of(remark.fixed_by, row["revision"], store):
+        return True
+    if is_older_than_fix(remark, row["revision"], store):
+        return False
     fixed_at = remark.fixed_at
     if fixed_at is not None and fixed_at.tzinfo is None:
         fixed_at = fixed_at.replace(tzinfo=dt.UTC)

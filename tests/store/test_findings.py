@@ -102,7 +102,8 @@ def test_a_fixed_finding_returns_if_it_is_seen_again(store):
 
 
 @pytest.mark.needs("git")
-def test_a_run_of_code_without_the_fix_brings_nothing_back(store):
+@pytest.mark.parametrize("later_code", ["changed fix", "squashed fix", "changed ancestor"])
+def test_only_code_that_is_older_than_the_fix_brings_nothing_back(store, later_code):
     def git(*words):
         identity = ("-c", "user.name=n", "-c", "user.email=e")
         done = subprocess.run(["git", *identity, *words], cwd=store.path, check=True, capture_output=True)
@@ -117,7 +118,13 @@ def test_a_run_of_code_without_the_fix_brings_nothing_back(store):
     (found,) = store.findings()
     change_remark(store.path, found.id, fixed_by=commits[1], fixed_at=dt.datetime(2026, 12, 2, tzinfo=dt.UTC))
     assert store.findings()[0].state == "fixed"
-    store.run("raft/run-10", STALE, revision=f"{commits[1]}-dirty")
+    squashed = git("commit-tree", "HEAD^{tree}", "-p", commits[0], "-m", "squashed")
+    revisions = {
+        "changed fix": f"{commits[1]}-dirty",
+        "squashed fix": squashed,
+        "changed ancestor": f"{commits[0]}-dirty",
+    }
+    store.run("raft/run-10", STALE, revision=revisions[later_code])
     assert store.findings()[0].state == "returned"
     assert commit_of("HEAD", store.path) == commits[1][:12]
 
