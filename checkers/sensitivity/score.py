@@ -214,6 +214,13 @@ def _beginning(history: History) -> History:
         end_time=history.end_time[:MAX_OPERATIONS],
         values=history.values[:MAX_OPERATIONS],
         results=results,
+        unapplied=frozenset(index for index in history.unapplied if index in cut and not over[index]),
+        errors={index: error for index, error in history.errors.items() if index in cut},
+        versions={index: versions for index, versions in history.versions.items() if index in cut},
+        final=history.final.intersection(cut),
+        unread={index: fields for index, fields in history.unread.items() if index in cut},
+        written={index: original for index, original in history.written.items() if index in cut},
+        actions=None,
     )
 
 

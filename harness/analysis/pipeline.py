@@ -17,6 +17,7 @@ from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
+from ..support.internal_errors import OptionalSteps
 from ..verdict import Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
@@ -186,13 +187,15 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
         )
-    measured = options.sensitivity and result.valid is True
+    optional, sensitivity = OptionalSteps(), None
+    if options.sensitivity and result.valid is True:
+        sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, model, result, budget))
     return conclude(
         results,
         model=name,
         operations=result.operations,
-        sensitivity=_sensitivity(history, model, result, budget) if measured else None,
-        remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
+        sensitivity=sensitivity,
+        remarks=(*history.notes, *defaults, *dict.fromkeys(remarks), *optional.remarks),
         history=history,
     )
 

@@ -31,7 +31,7 @@ from ..simulation.stored_run import REPLAY, keep_case
 from ..store.directory import RunDirectory
 from ..store.run_journals import RunResult, record_runs
 from ..support.workers import cores
-from ..verdict import exit_code
+from ..verdict import Cause, exit_code
 from .explore_real import explore_real, usual_backend
 from .explore_sweep import DISK, MESSAGES, SWEEP_ONLY, explore_sweep
 from .help import OptionsByTopic, option
@@ -239,7 +239,9 @@ def _worth_keeping(campaign: SearchResult) -> set[int]:
     for found in campaign.findings:
         for name in (*found.findings, *found.kinds):
             first.setdefault(name, found.seed)
-    return {*first.values(), *list(campaign.undecided)[:MAX_UNDECIDED_KEPT]}
+    # A run that was lost to an error of ours would only raise it again.
+    undecided = [seed for seed, why in campaign.undecided.items() if Cause.HARNESS_ERROR not in why.causes]
+    return {*first.values(), *undecided[:MAX_UNDECIDED_KEPT]}
 
 
 def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:

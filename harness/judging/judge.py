@@ -36,6 +36,7 @@ from ..plugins.allowed_code import allowing
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import RunSpec, is_quick, settled_at
+from ..support.internal_errors import OptionalSteps
 from ..support.log_lines import telling_lines
 from ..support.typed_json import to_json
 from ..verdict import Requirement, Verdict, conclude
@@ -57,11 +58,13 @@ from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from splitbrain.checkers.result import CheckResult
+    from splitbrain.systems.promise import NodeNote
 
     from ..store.directory import RunDirectory
+    from .rules.facts import Facts
 
 DEFAULT_TIMEOUT = 120.0
 """Seconds that deciding one run's history may take."""
@@ -123,9 +126,10 @@ def judge(
         gates += parts.replies(history, resolved.workload)
     ended = why_cut_short(directory, record, results)
     gates += gates_of_run(directory, record, outcome, results, ended)
-    points = to_json(outcome.crash_points)
     violations = [each for result in results for each in result.violations]
-    strike = last_strike(outcome.faults, violations, history) if outcome.ending else None
+    optional, strike = OptionalSteps(), None
+    if outcome.ending:
+        strike = optional.take("The last crash", lambda: last_strike(outcome.faults, violations, history))
     context = context_of(
         violations,
         history,
@@ -145,6 +149,16 @@ def judge(
     if is_adapter(resolved.system):
         of_parts += parts.remarks_on_idle_time(spec, outcome, results)
         beyond_the_claims = beyond_the_claims or parts.beyond_roles(resolved.system, outcome.faults, members)
+    remarks: list[Callable[[], Iterable[str]]] = [
+        lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+        lambda: strike["lost"] if strike else (),
+        lambda: remarks_on_lost_replies(outcome.faults, violations, history),
+        lambda: remarks_on_events(notes),
+        lambda: remarks_on_exits(outcome.excused),
+        lambda: hints_for_the_author(history, notes),
+        lambda: judgement.remarks,
+        lambda: remarks_on_errors(history, resolved, gates, violations),
+    ]
     return conclude(
         results,
         gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
@@ -164,26 +178,15 @@ def judge(
             for each in results
             if each.certificate is not None
         },
-        measurements={**measurements, **_measured(resolved, recorded)},
-        # A search makes many dense runs, and this would be a third of their cost.
-        sensitivity=None if spec.plan.dense else _sensitivity(history, resolved, results, spec.seed),
-        coverage={"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
-        | coverage_of_faults(judgement.facts, unsent_values(spec))
-        | {"exposure": exposure(judgement.facts), "leader_changes": leader_changes(facts, recorded.notes)}
-        | ({"crash_points": points} if points else {})
-        | ({"assertions": covered} if (covered := coverage_of(notes)) else {}),
+        measurements=measurements | (optional.take("A measurement", lambda: _measured(resolved, recorded)) or {}),
+        sensitivity=optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec)),
+        coverage=optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes)) or {},
         remarks=[
             *remarks_on_elections(resolved.system, members, notes, violations),
             *facts.errors,
             *of_parts,
-            *remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
-            *(strike["lost"] if strike else ()),
-            *remarks_on_lost_replies(outcome.faults, violations, history),
-            *remarks_on_events(notes),
-            *remarks_on_exits(outcome.excused),
-            *hints_for_the_author(history, notes),
-            *judgement.remarks,
-            *remarks_on_errors(history, resolved, gates, violations),
+            *chain.from_iterable(optional.sentences("A remark", source) for source in remarks),
+            *optional.remarks,
         ],
         context=context | ({"strike": strike} if strike else {}),
         trace=outcome.trace,
@@ -231,18 +234,33 @@ def _history(directory: RunDirectory, max_memory_mb: int | None) -> History:
         raise UsageError(str(error)) from error
 
 
+def _coverage(
+    facts: Facts, spec: RunSpec, outcome: Outcome, notes: Mapping[str, Sequence[NodeNote]]
+) -> dict[str, Any]:
+    """Return what the run has tested, and what it has left out."""
+    of_members = {member.name: notes.get(member.name, []) for member in facts.members}
+    return (
+        {"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
+        | coverage_of_faults(facts, unsent_values(spec))
+        | {"exposure": exposure(facts), "leader_changes": leader_changes(facts, of_members)}
+        | ({"crash_points": points} if (points := to_json(outcome.crash_points)) else {})
+        | ({"assertions": covered} if (covered := coverage_of(notes)) else {})
+    )
+
+
 def _sensitivity(
-    history: History, resolved: Resolved, results: Sequence[CheckResult], seed: int
+    history: History, resolved: Resolved, results: Sequence[CheckResult], spec: RunSpec
 ) -> dict[str, Any] | None:
     """Measure how many simulated bugs a valid history would have caught."""
     result, model = results[0], resolved.model
-    if model is None or result.checker not in LINEARIZABLE:
+    # A search makes many dense runs, and this would be a third of their cost.
+    if spec.plan.dense or model is None or result.checker not in LINEARIZABLE:
         return None
     if result.valid is not True or result.certificate is None:
         return None
     try:
         with registry.answering_for(type(model)):
-            return measure_sensitivity(history, model, result.certificate, Random(seed)).to_json()
+            return measure_sensitivity(history, model, result.certificate, Random(spec.seed)).to_json()
     except (UsageError, ModelError, ModelMismatch):
         # A custom model may raise on answers that it has never seen. The verdict does not depend on this.
         return None

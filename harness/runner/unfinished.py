@@ -19,6 +19,7 @@ from splitbrain.histories import HistoryError
 from ..errors import UsageError, writing
 from ..judging.judge import judge_and_keep
 from ..store.directory import RunDirectory, locked, place_run
+from ..support.internal_errors import internal_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -61,6 +62,9 @@ def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
         verdict = run.read("verdict.json") if is_checked else judge_and_keep(run).to_json()
     except (UsageError, HistoryError, OSError, MemoryError) as error:
         reason = f"The run ended early, and its history could not be checked: {error}"
+        verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
+    except Exception as error:  # noqa: BLE001  what ended the run must not end its search too
+        reason = f"The run could not be checked because of {internal_error(error)}."
         verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
     return {**verdict, "run": str(run.path)} if verdict["valid"] is False or "error" in verdict else None
 

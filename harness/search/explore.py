@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.watchdog import StuckError, after, time_limit
 from ..compat.guided import warn_if_guided
+from ..errors import HarnessError
 from ..runner.prepare import named_bugs
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED
@@ -107,7 +108,7 @@ def explore(
         progress: is called after each run.
 
     Raises:
-        HarnessError: a run could not be carried out; the message names its seed.
+        HarnessError: a run could not be carried out, and nothing had been found. The message names its seed.
         StuckError: the determinism check hung.
     """
     warn_if_guided(guided=guided)
@@ -145,6 +146,10 @@ def explore(
                     break
     except StuckError as error:
         search.stuck = "" if search.runs else str(error)
+    except HarnessError as error:
+        if not search.findings:
+            raise
+        search.stuck = str(error)
     except KeyboardInterrupt:
         search.interrupted = True
     search.seconds = monotonic() - begun

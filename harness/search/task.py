@@ -16,13 +16,15 @@ from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
-from ..errors import HarnessError
+from ..errors import HarnessError, UndecidedError, UsageError
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.run_journals import RunResult
+from ..support.internal_errors import internal_error
+from ..verdict import Cause
 from .extent import has_telling_states, states_of
 from .generate.cases import draw
 from .generate.chases import draw_chase, has_chase
@@ -87,6 +89,17 @@ class Task:
             return replace(chase, chased=True) if chase.verdict == "invalid" else run
         except StuckError as error:
             return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
+        except (UsageError, UndecidedError, HarnessError, MemoryError):
+            raise
+        except Exception as error:  # noqa: BLE001  it costs this run, and not the search
+            return RunResult(
+                system=space.described.name,
+                seed=number,
+                started="",
+                verdict="unknown",
+                reason=f"The run was lost to {internal_error(error)}. Please report that.",
+                causes=(Cause.HARNESS_ERROR.value,),
+            )
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:

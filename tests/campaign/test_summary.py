@@ -144,9 +144,10 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
     assert ("1 of 1 run failed" in summary["reason"]) == bool(code)
 
 
-def test_a_fixed_finding_that_returns_is_not_excused_by_the_plan(conclude):
+@pytest.mark.parametrize("days_ago", [1, -1])
+def test_a_fixed_finding_that_returns_is_excused_neither_by_the_plan_nor_by_a_clock(conclude, days_ago):
     def say(store):
-        change_remark(store, LOST_ID, fixed_by="4fe1c22", fixed_at=NOW - dt.timedelta(days=1))
+        change_remark(store, LOST_ID, fixed_by="4fe1c22", fixed_at=NOW - dt.timedelta(days=days_ago))
 
     plan = KNOWN.format(what=f'finding = "{LOST_ID}"', until="2026-11-21")
     summary = conclude(LOST, plan=plan, before=say)

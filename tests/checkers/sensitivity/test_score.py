@@ -304,3 +304,14 @@ def test_a_score_ends_with_the_budget_of_the_check(small):
     score = measure_sensitivity(history, CasRegister(), proof, random.Random(1), budget=spent)
     assert not score.complete
     assert score.bugs == 0
+
+
+@pytest.mark.parametrize("reads", [3, 4, 9])
+def test_a_comparison_may_fail_before_at_or_after_the_end_of_what_is_measured(monkeypatch, reads):
+    monkeypatch.setattr(sensitivity, "MAX_OPERATIONS", 4)
+    read, cas = {"process": 0, "f": "read", "value": None}, {"process": 0, "f": "cas", "value": [1, 2]}
+    a_read = [{**read, "type": "invoke"}, {**read, "type": "ok"}]
+    a_cas = [{**cas, "type": "invoke"}, {**cas, "type": "ok", "applied": False}]
+    history = build_history(a_read * reads + a_cas + a_read)
+    proof = check_linearizable(history, CasRegister).certificate
+    assert measure_sensitivity(history, CasRegister(), proof, random.Random(0)).operations == 4
