@@ -6,12 +6,16 @@ of violation (Schneider 1990, section 2; Ongaro & Ousterhout 2014, figure 3):
     agreement   two replicas applied different commands in one slot
     order       a replica skipped a slot
 
+A replica that takes over another's state notes `snapshot-installed {slot}`, with the last slot that the state
+includes. It may then go on with the next one. The field may also be called `index`, as in the notes of Raft.
+
 After a crash a replica resumes from its disk, which may be at any slot that it had reached. So going back
 is always allowed, and a slot that is applied twice shows only in the clients' history.
 """
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
@@ -19,15 +23,19 @@ from splitbrain.systems.promise import Broken, Promise
 from ..values import freeze, show
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from splitbrain.systems.promise import NodeNote, Reads, Run
 
 KIND = "SMS"
+INSTALLED = "snapshot-installed"
 
 
 class StateMachineSafety(Promise):
-    """No replica carries out another sequence of commands than the others."""
+    """No replica carries out another sequence of commands than the others.
+
+    A replica that catches up from a snapshot notes `snapshot-installed`, with the snapshot's last `slot`.
+    """
 
     name: ClassVar[str] = "state-machine-safety"
     summary: ClassVar[str] = "all replicas apply the same commands in the same order"
@@ -35,17 +43,10 @@ class StateMachineSafety(Promise):
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first slot that each replica left out, then each slot with two commands."""
-        applied = list(run.known("applied"))
-        last: dict[str, NodeNote] = {}
-        skipped = set()
-        for note in applied:
-            before = last.get(note.node, note)
-            last[note.node] = note
-            if note.fields["slot"] > before.fields["slot"] + 1 and note.node not in skipped:
-                skipped.add(note.node)
-                yield _skipped(before, note)
+        for notes in run.notes.values():
+            yield from islice(_gaps(notes), 1)
         first: dict[int, NodeNote] = {}
-        for note in sorted(applied, key=lambda note: note.time):
+        for note in sorted(run.known("applied"), key=lambda note: note.time):
             other = first.setdefault(note.fields["slot"], note)
             if freeze(other.fields["value"]) != freeze(note.fields["value"]):
                 yield _difference(other, note)
@@ -53,8 +54,26 @@ class StateMachineSafety(Promise):
     check_so_far = check
 
 
+def _gaps(notes: Sequence[NodeNote]) -> Iterator[Broken]:
+    """Yield each place at which one replica went on with a later slot than the next."""
+    before: NodeNote | None = None
+    for note in notes:
+        if note.kind == "applied":
+            if before is not None and _slot(note) > _slot(before) + 1:
+                yield _skipped(before, note)
+            before = note
+        elif note.kind == INSTALLED and before is not None:
+            before = max(before, note, key=_slot)
+
+
+def _slot(note: NodeNote) -> int:
+    """Return the last slot that a note stands for. The snapshot of some other protocol stands for none."""
+    slot = note.fields.get("slot", note.fields.get("index"))
+    return slot if type(slot) is int else -1
+
+
 def _skipped(before: NodeNote, note: NodeNote) -> Broken:
-    one, other = before.fields["slot"], note.fields["slot"]
+    one, other = _slot(before), _slot(note)
     missing = f"slot {one + 1}" if other == one + 2 else f"slots {one + 1} to {other - 1}"
     sentence = f"{note.node} applied slot {other} but skipped {missing}."
     return Broken(

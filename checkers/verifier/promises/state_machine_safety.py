@@ -1,11 +1,11 @@
 """Verifier rule for state-machine safety (Schneider 1990, section 2): all replicas apply one sequence.
 
 Each slot has one command, and a node goes from a slot to the next one, or back to an earlier one in a crash.
+A snapshot that it has installed takes it forward to the last slot of that snapshot.
 """
 
 from __future__ import annotations
 
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from ..models.steps import identity, show
@@ -31,9 +31,15 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     for slot, variants in commands.items():
         if len(variants) > 1:
             yield slot, f"the command of slot {slot} was {' and '.join(variants.values())}"
-    for before, note in pairwise(every):
-        if before.node == note.node and _slot(note) > _slot(before) + 1:
-            yield _slot(note), f"{note.node} went from slot {_slot(before)} to slot {_slot(note)}"
+    reached: dict[str, int] = {}
+    for note in evidence.every_note(budget):
+        slot = note.fields.get("slot", note.fields.get("index"))
+        if note.kind == "snapshot-installed" and type(slot) is int and note.node in reached:
+            reached[note.node] = max(reached[note.node], slot)
+        elif note.kind == "applied" and type(_slot(note)) is int:
+            if slot > reached.get(note.node, slot) + 1:
+                yield slot, f"{note.node} went from slot {reached[note.node]} to slot {slot}"
+            reached[note.node] = slot
 
 
 RULE = Rule(
