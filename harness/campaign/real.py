@@ -7,15 +7,20 @@ from __future__ import annotations
 
 import dataclasses
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from splitbrain.systems.contract import SECOND
+
 from ..backends.capabilities import STEPS, can
+from ..conclusion.suspicions import Suspicion, has_outage
 from ..findings.fingerprint import fingerprints
+from ..judging.rules.thresholds import WAIT_FACTOR, real_patience
 from ..plugins import registry
 from ..runner.prepare import RunOptions, prepare
 from ..runner.unfinished import with_what_was_recorded
+from ..search.real.follow_up import PLAN_FILE, PlannedRun
 from ..search.real.random_cases import case_of
 from ..search.real.runs import write_plan
 from ..search.real.space import open_space
@@ -28,16 +33,41 @@ from ..support.subcommand import Subcommand
 from .bounds import read_bound
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from .plan import Test
 
 
 def deploy_one(test: Test, run: RunResult, store: Path) -> RunResult:
-    """Carry out one run of a test and check it; the run is left in `store`."""
+    """Carry out one run of a test and check it; the run is left in `store`.
+
+    An outage is followed up at once, and the follow-up that settles it takes the place of the run. A system
+    that is already running gets no faults but those that its owner has planned, so its outage stays open.
+    """
     options = _options(test, run.seed, store)
-    spec = prepare(options).spec
+    prepared = prepare(options)
+    spec, system = prepared.spec, prepared.resolved.system
     run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
     longest = spec.plan.duration + spec.plan.recovery + skip_idle_seconds(spec.settings)
     verdict = with_what_was_recorded(Subcommand(run_words(options), store, longest).wait(), store)
+    first = _result(test, run, verdict)
+    if test.canary or first.away or first.verdict == FAILED or not has_outage(first) or spec.endpoints:
+        return first
+    suspicion = Suspicion(first)
+    planned = PlannedRun(options, spec.plan).follow_up(verdict, system, spec.operation_timeout)
+    while planned.is_worth_running:
+        folder = store / f"follow-up-{planned.number}"
+        seconds = longest + planned.plan.duration + WAIT_FACTOR * real_patience(system.recovery) / SECOND
+        verdict = with_what_was_recorded(planned.start(folder, seconds).wait(), folder)
+        suspicion.follow_ups.append(result := _result(test, run, verdict))
+        if suspicion.state != "open" or result.verdict == "invalid":
+            return replace(result, is_follow_up=True, measured=first.measured)
+        planned = planned.follow_up(verdict, system, spec.operation_timeout)
+    write_plan(Path(first.where or store, PLAN_FILE), planned.plan)
+    return replace(first, settle=tuple(run_words(planned.options)))
+
+
+def _result(test: Test, run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
     violations = () if test.canary else verdict.get("violations")
     run = run.with_verdict(verdict, *(finding.id for finding in fingerprints(run.system, violations or ())))
     if run.verdict == FAILED:

@@ -10,16 +10,18 @@ sets the length, and short plans have passed since the first release that had ca
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any
 
 from ..conclusion.doubts import Doubt
-from ..conclusion.summary import summary_of
+from ..conclusion.summary import summary_of, unrepeated_crash
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
 from ..search.extent import too_few
+from ..search.real.follow_up import settling_command
 from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
@@ -35,6 +37,7 @@ from .triage import CampaignFinding, Subject, subject_of, what_was_found
 if TYPE_CHECKING:
     import datetime as dt
     from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
 
     from .execute import Campaign
     from .plan import Test
@@ -151,7 +154,10 @@ def summarise(
         doubts.insert(
             0, Doubt(f"{why or 'It was interrupted'}; the same command resumes it.", Cause.INTERRUPTED)
         )
-    code, reason = _conclude(runs, found, broken, doubts, bounds, interrupted=interrupted)
+    crash = next(
+        (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
+    )
+    code, reason = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
     if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if code in (VALID, MISSED):
@@ -178,6 +184,12 @@ def summarise(
         "bounds": bounds,
         "outages": to_json(outages),
         "doubts": [doubt.sentence for doubt in doubts],
+        "settle": [
+            _settling(suspicion.run, campaign.store / suspicion.run.where)
+            for test in tests
+            for suspicion in test.search.open_suspicions[:MAX_LISTED_RUNS]
+            if suspicion.run.where
+        ],
         "failed": [{"number": each.number, "reason": each.reason} for each in broken[:MAX_LISTED_RUNS]],
         "canaries": [
             {**each.to_json(), "convicted": each.outcomes["invalid"] > 0}
@@ -203,9 +215,10 @@ def _conclude(
     doubts: Sequence[Doubt],
     bounds: Sequence[Mapping[str, Any]],
     *,
+    crash: str,
     interrupted: bool,
 ) -> tuple[int, str]:
-    """Return the exit code and the sentence that gives its reason."""
+    """Return the exit code and the sentence that gives its reason. `crash` is one that left no run."""
     wanting = [each for each in found if each.is_wanting]
     expected = Counter(each.finding.state for each in found if each.night.is_failing and not each.is_wanting)
     told = f" Expected findings: {_counted(expected)}." if expected else ""
@@ -235,12 +248,19 @@ def _conclude(
         is_violated=bool(wanting),
         interrupted=interrupted,
     )
+    if crash and not wanting:
+        return INVALID, crash + told
     if broken and summary.valid is not False:
         counted = plural(len(broken), "run")
         return HARNESS, f"{counted} could not be carried out. The first: {broken[0].reason}{told}"
     if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
         return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{told}"
     return summary.exit_code, summary.reason + told
+
+
+def _settling(run: RunResult, folder: Path) -> str:
+    """Return the command that settles an outage. The run of a running system has no longer plan."""
+    return settling_command(run, folder) if run.settle else shlex.join(["splitbrain", "replay", str(folder)])
 
 
 def _systems(campaign: Campaign) -> list[dict[str, Any]]:

@@ -15,7 +15,15 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from ..compat.findings import current_id
-from ..findings.catalog import CLOSED, OPEN_STATES, Finding, failing_change, findings, is_older_than_fix, moves
+from ..findings.catalog import (
+    CLOSED,
+    OPEN_STATES,
+    Finding,
+    failing_change,
+    findings,
+    is_older_than_fix,
+    moves,
+)
 from ..findings.fingerprint import broader_ids
 from ..findings.marks import Remark, read_remarks
 from ..findings.nights import Change, Night, read_nights
@@ -164,7 +172,9 @@ def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
     elif night.is_failing and state == "gone":
         is_known = finding.remark.known_until and night.started[:10] <= finding.remark.known_until.isoformat()
         state = "known" if is_known else "returned"
-    elif night.is_failing and state == "fixed" and not is_older_than_fix(finding.remark, night.revision, store):
+    elif (
+        night.is_failing and state == "fixed" and not is_older_than_fix(finding.remark, night.revision, store)
+    ):
         state = "returned"  # whatever the date of its mark, which another machine's clock may have given
     return replace(finding, state=state, nights=(*finding.nights, night))
 

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from ..backends.capabilities import SSH, is_simulated
 from ..errors import HarnessError, UsageError
+from ..findings.known import known_findings
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
@@ -82,7 +83,7 @@ MAX_UNDECIDED_KEPT = 3
     metavar="N",
     help="Maximum number of runs.",
 )
-@time_option("Time limit in seconds [default without --runs: 60, on processes 300].")
+@time_option("Time limit in seconds [default without --runs: 60, on processes 300, more after an outage].")
 @click.option("--seed", "first", type=click.IntRange(min=0), default=0, help="The first seed.")
 @click.option(
     "--jobs",
@@ -130,7 +131,9 @@ MAX_UNDECIDED_KEPT = 3
     "--case", metavar="FILE|SEED", help=("The run that --every-crash repeats [default: a small one].")
 )
 @click.option("--guided", is_flag=True, hidden=True)
-@click.option("--keep-going", is_flag=True, help="Continue after the first violation.")
+@click.option(
+    "--keep-going", is_flag=True, help="Continue after the first violation that is not marked as known."
+)
 @click.option(
     "--shrink",
     type=BUDGET,
@@ -209,6 +212,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         campaign = run_seeds(
             task,
             seconds=seconds,
+            is_known=known_findings(store),
             check_determinism=repeats,
             progress=progress,
             **{name: options[name] for name in ("first", "seeds", "jobs", "keep_going", "guided")},
@@ -236,7 +240,7 @@ def _run_verdict(files: Iterable[str | None]) -> dict[str, Any] | None:
 def _worth_keeping(campaign: SearchResult) -> set[int]:
     """Return the first seed of each kind, of each finding, and a few that decided nothing."""
     first: dict[str, int] = {}
-    for found in campaign.findings:
+    for found in sorted(campaign.findings, key=campaign.is_known):
         for name in (*found.findings, *found.kinds):
             first.setdefault(name, found.seed)
     # A run that was lost to an error of ours would only raise it again.

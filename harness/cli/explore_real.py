@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import json
 import signal
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -18,6 +19,7 @@ from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..faults.claims import left_out_in_words
 from ..faults.kinds.connections import strikes_left_out
+from ..findings.known import known_findings
 from ..maelstrom.system import executable_of
 from ..plugins import registry
 from ..plugins.allowed_code import allow
@@ -31,6 +33,7 @@ from ..search.real.verdict import verdict_of
 from ..shrink.real import DEFAULT_TIME
 from ..simulation.programs import has_python_programs
 from ..store.directory import RunDirectory
+from ..support.internal_errors import OptionalSteps
 from ..verdict import exit_code
 from .options import emit, write_junit_if_asked
 from .shrink_real import show_step
@@ -42,6 +45,8 @@ if TYPE_CHECKING:
 
 
 DEFAULT_SECONDS = 300.0
+DEFAULT_OVERTIME = 150.0
+"""If the user has set no time limit, a search takes this much longer rather than leave an outage open."""
 SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
 RUNS_NEED = (
     *("api", "cli.run", "compat.flags"),
@@ -106,7 +111,10 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     if options["faults"] is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
-    budget = Budget(seconds, options["seeds"], options["jobs"])
+    budget = Budget(
+        seconds, options["seeds"], options["jobs"], 0.0 if options["seconds"] else DEFAULT_OVERTIME
+    )
+    is_known = known_findings(store)
     search = RealSearch(space, store, budget, options["first"], main=_warm_main())
     told: set[str] = set()
     if warning := search.warning_about_time():
@@ -119,21 +127,25 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
                 click.echo(left_out_in_words(news, now.left_out[min(news)]), err=True)
             counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
             line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
-            return bool(now.findings) and not options["keep_going"]
+            return not options["keep_going"] and not all(map(is_known, now.findings))
 
         progress = until_enough(search, is_enough)
-    verdict = verdict_of(space, progress, options["first"])
+    verdict = verdict_of(space, progress, options["first"], is_known)
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
-    for found in verdict["violations"] if shrink_seconds and not progress.interrupted else ():
+    new, optional = [found for found in verdict["violations"] if not found["known"]], OptionalSteps()
+    for found in new if shrink_seconds and not progress.interrupted else ():
         click.echo(
             f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.", err=True
         )
-        found["shrunk"] = shrink_run(
-            RunDirectory(Path(found["run"])), found["kind"], seconds=shrink_seconds, progress=show_step
-        )
+        run = RunDirectory(Path(found["run"]))
+        shrink = partial(shrink_run, run, found["kind"], seconds=shrink_seconds, progress=show_step)
+        if (shrunk := optional.take("Shrinking", shrink)) is None:
+            continue
+        found["shrunk"] = shrunk
         found["finding"] = found["shrunk"]["finding"] or found["finding"]
         if found["shrunk"]["interrupted"] or not options["keep_going"]:
             break
+    verdict["remarks"] += optional.remarks
     runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]
     first = runs[0].read("verdict.json") if runs else None
     emit(

@@ -1,8 +1,9 @@
 """The conclusion of many runs: every command that asks whether its runs pass gets the answer here.
 
-    tally.py     `Tally` adds up the results of runs
-    doubts.py    the reasons why runs without a violation prove nothing
-    summary.py   `conclude` turns a tally into a `Summary`: the verdict, its reason and the exit code
+    tally.py        `Tally` adds up the results of runs
+    suspicions.py   the outages that no run has proved, and what settles them
+    doubts.py       the reasons why runs without a violation prove nothing
+    summary.py      `conclude` turns a tally into a `Summary`: the verdict, its reason and the exit code
 
 A command chooses the words for a pass and for a violation, and may add doubts. It can remove none.
 """

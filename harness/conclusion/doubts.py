@@ -1,8 +1,8 @@
 """The reasons why runs without a violation prove nothing.
 
 They prove nothing if they don't repeat, were cut short, were mostly undecided, or missed a seeded bug. Nor do
-they while runs stay undecided for one cause again and again: a system that is sometimes silent for too long
-looks just like that. A cause that is known to lie outside the system may recur.
+they while an outage is neither proved nor cleared (`suspicions.py`), or while one mistake in a property or in
+splitbrain keeps run after run from being checked.
 
 A store that refuses every read breaks no property, yet must not pass. One simulated run is too short and too
 rough to show that, so all runs together get the sanity check `operations-completed` of a real one.
@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..judging.rules.attempts import missing_beyond_chance
 from ..verdict import Cause
+from .suspicions import OUTAGE_CAUSES
 from .tally import by_reason
 
 if TYPE_CHECKING:
@@ -44,7 +45,14 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     yield from _unserved(tally, counted)
     if tally.interrupted or not tally.runs:
         yield Doubt(f"The search ended early, after {counted}.", Cause.INTERRUPTED)
-    undecided = tally.undecided
+    if suspicions := tally.open_suspicions:
+        run = suspicions[0].latest
+        yield Doubt(
+            f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
+            f"{run.seed}: {run.reason}",
+            Cause.DID_NOT_SERVE,
+        )
+    undecided = {seed: why for seed, why in tally.undecided.items() if OUTAGE_CAUSES.isdisjoint(why.causes)}
     if undecided and 2 * len(undecided) > tally.runs:
         commonest = undecided[by_reason(undecided)[0][0]]
         yield Doubt(

@@ -68,11 +68,19 @@ def conclude(
     return summary_of(
         tally.runs,
         passed,
-        violated,
+        violated if tally.findings else unrepeated_crash(tally),
         all_doubts,
-        is_violated=bool(tally.findings),
+        is_violated=bool(tally.findings or tally.crashes),
         interrupted=tally.interrupted,
     )
+
+
+def unrepeated_crash(tally: Tally) -> str:
+    """Tell of the first crash that did not come back, or return "". It has no run that could be kept."""
+    if not tally.crashes:
+        return ""
+    seed = min(tally.crashes)
+    return f"A node crashed with seed {seed}, though not when that run was repeated: {tally.crashes[seed]}"
 
 
 def summary_of(

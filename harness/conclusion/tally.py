@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ..compat.verdicts import old_causes
 from ..verdict import Cause
+from .suspicions import Suspicion, has_outage
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -29,9 +30,7 @@ class Undecided(NamedTuple):
 
     @property
     def suspicious(self) -> tuple[str, ...]:
-        """The causes that may hide a bug. A starved machine explains whatever else went wrong."""
-        if Cause.BUSY_MACHINE in self.causes:
-            return ()
+        """The causes that may hide a bug."""
         return tuple(cause for cause in self.causes if cause not in OUTSIDE_THE_SYSTEM)
 
 
@@ -53,7 +52,10 @@ class Tally:
     unrepeated: dict[int, str] = field(default_factory=dict)
     """The violations that did not come back, by seed."""
     undecided: dict[int, Undecided] = field(default_factory=dict)
-    """The runs that were unknown or could not be carried out, by seed."""
+    """The runs that were unknown or could not be carried out, by seed. A follow-up replaces its run."""
+    suspicions: dict[int, Suspicion] = field(default_factory=dict)
+    crashes: dict[int, str] = field(default_factory=dict)
+    """The crashes among `unrepeated`. A node that crashed once has a bug, whatever it does the next time."""
     outcomes: Counter[str] = field(default_factory=Counter)
     """The number of operations that ended as ok, fail and info."""
     tried: Counter[str] = field(default_factory=Counter)
@@ -85,5 +87,18 @@ class Tally:
             self.findings.append(run)
         elif not run.repeated:
             self.unrepeated[run.seed] = run.reason
+            if "CRASH" in run.kinds:
+                self.crashes[run.seed] = run.broken.get("CRASH", run.reason)
         elif run.verdict != "valid":
             self.undecided[run.seed] = Undecided.of(run)
+        if run.is_follow_up and (suspicion := self.suspicions.get(run.seed)):
+            suspicion.follow_ups.append(run)
+            if suspicion.state != "open" and run.verdict != "unknown":
+                del self.undecided[run.seed]
+        elif run.repeated and has_outage(run):
+            self.suspicions[run.seed] = Suspicion(run)
+
+    @property
+    def open_suspicions(self) -> list[Suspicion]:
+        """The outages that are neither proved nor cleared."""
+        return [suspicion for suspicion in self.suspicions.values() if suspicion.state == "open"]

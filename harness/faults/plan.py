@@ -157,6 +157,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     trials: tuple[Trial, ...] | UnsetType = UNSET
     dense: bool | UnsetType = UNSET
     safety_only: bool | UnsetType = UNSET
+    known_to_start: bool | UnsetType = UNSET
+    """Whether other runs have come up, so that a crash while the cluster forms is no mistake of set-up."""
 
     def __post_init__(self) -> None:
         if self.trials and self.faults:

@@ -7,6 +7,7 @@ exploration and real runs use the same criteria.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.decide import check_history
@@ -27,6 +28,7 @@ from .rules.exits import crash
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
 from .simulated_keys import check_keys
+from .simulated_nodes import check_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -61,6 +63,8 @@ class RecordedRun:
     settled: int | None = None
     """If not `quick`, the time from which only faults could slow them, if any."""
     excused: Sequence[NodeGaveUp] = ()
+    concurrency: int = 0
+    """The number of client threads, if each node's service is to be checked."""
 
     @property
     def errors(self) -> Sequence[Reach]:
@@ -179,5 +183,13 @@ def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
         return []
     result = check_liveness(spans, recorded.history, bound, recorded.waits)
     if result.valid is True and resolved.workload.model:
-        return [result, *check_keys(spans, recorded.history, bound)]
+        homes = list(islice(cycle(resolved.system.served_by(recorded.members)), recorded.concurrency))
+        first_fault = next((each.time for each in recorded.errors if each.silent or each.impaired), ended)
+        # A span names only those nodes that were healthy throughout, so one that came back needs its own.
+        healed = recorded.errors[-1:]
+        last_spans = healthy_spans(
+            healed, recorded.members, resolved.system, ended, least=bound, membership=changes
+        )
+        stuck = check_nodes(last_spans, recorded.history, bound, homes=homes, first_fault=first_fault)
+        return [result, *(stuck or check_keys(spans, recorded.history, bound))]
     return [replace(result, cause=Cause.TESTED_TOO_LITTLE) if result.valid == "unknown" else result]

@@ -11,6 +11,8 @@ of a verdict's JSON. Times are seconds since the run began.
     trial         the only trial with a fault, if the plan has trials (`trials/verdict.py`)
     notes         those in the evidence: `node`, `line`, `time`
     size          a sentence, if a search changed the number of nodes
+    outage        if a real run leaves an outage unproved: `during`, the groups of faults under which it was
+    busy          how the machine of a real run was too busy, if it was
     mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """
 

@@ -44,6 +44,7 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     workload, members = resolved.workload, resolved.members(spec)
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
+    claims["has_hosts"] = bool(spec.hosts)
     claims["strikes_messages"] = bool(spec.plan.trials)
     claims["reads_keys_back"] = bool(spec.mix)
     claims["has_dense_faults"] = bool(spec.plan.dense)

@@ -45,6 +45,7 @@ from .context import context_of
 from .elections import remarks_on_elections
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
+from .outage_context import outage_context
 from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
 from .remarks.final_reads import unless_one_node_was_read
 from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
@@ -54,6 +55,7 @@ from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, un
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
+from .second_runs import second_run_of, without_slow_answers
 from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
 
@@ -96,7 +98,9 @@ def judge(
         edited = altered(directory, record)
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
+    second_run = second_run_of(directory)
     facts = stored_facts(spec, resolved, outcome, history, notes)
+    facts = replace(facts, has_served_beside=second_run.served_beside)
     recorded = RecordedRun(
         history=history,
         members=members,
@@ -112,9 +116,11 @@ def judge(
         margins=outcome.margins,
         quick=is_quick(spec),
         settled=settled_at(spec),
+        concurrency=spec.concurrency,
     )
     timeout = DEFAULT_TIMEOUT if timeout is None else timeout
     checked = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    checked = without_slow_answers(checked, second_run.only_slow)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
     results = _in_context(judgement, spec, outcome, history, directory)
     if edited:
@@ -139,6 +145,7 @@ def judge(
         mishaps=outcome.mishaps,
         size=other_size(spec, resolved.system),
     )
+    context |= outage_context(judgement, interrupted=outcome.interrupted)
     if spec.plan.trials:
         gates = parts.gates_for_trials(gates, spec.plan, directory)
         context |= parts.context_of_trials(spec.plan, directory)
@@ -178,9 +185,11 @@ def judge(
             for each in results
             if each.certificate is not None
         },
-        measurements=measurements | (optional.take("A measurement", lambda: _measured(resolved, recorded)) or {}),
+        measurements=measurements
+        | (optional.take("A measurement", lambda: _measured(resolved, recorded)) or {}),
         sensitivity=optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec)),
-        coverage=optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes)) or {},
+        coverage=optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes))
+        or {},
         remarks=[
             *remarks_on_elections(resolved.system, members, notes, violations),
             *facts.errors,

@@ -72,6 +72,7 @@ def render_campaign(
         sections.append([render_table(rows, list(rows[0]), width=width)])
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary['coverage'])}.", width, rest=GAP))
     commands = [f"report: {summary['folder']}/report.html"]
+    commands += [f"settle: {command}" for command in summary.get("settle", ())]
     commands += [
         f"changed since the campaign before: {changes_file(Path(summary['folder']), each['system'])}"
         for each in summary.get("systems", ())

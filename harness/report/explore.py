@@ -22,8 +22,6 @@ MAX_POINTS_NAMED = 5
 class ExplorationLine(LiveLine):
     """The line on standard error while an exploration runs."""
 
-    _has_told_of_pilots = False
-
     def campaign(self, *, runs: int, virtual: float, violations: int, seconds: float) -> None:
         """Show runs, virtual hours and violations after `seconds` of real time."""
         rate = runs / seconds if seconds > 0 else 0.0
@@ -31,10 +29,12 @@ class ExplorationLine(LiveLine):
         self.say(f"{seconds:6.1f} s  {done}  {plural(violations, 'violation')}", seconds)
 
     def pilots(self, seconds: float) -> None:
-        """Say once that the pilot runs go on, if they are slow enough to notice."""
-        if seconds >= LOG_LINE_SECONDS and not self._has_told_of_pilots:
-            self._has_told_of_pilots = True
-            self.tell("Preparing the search: a few trial runs show where it can crash the nodes.")
+        """Show that the pilot runs go on, if they are slow enough to notice."""
+        if seconds >= LOG_LINE_SECONDS:
+            self.say(
+                f"{seconds:6.1f} s  Preparing the search: trial runs show where it can crash the nodes",
+                seconds,
+            )
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""
@@ -76,6 +76,8 @@ def render_campaign(
         found += wrap(told, width, rest=GAP)
         if each["file"] not in (None, worst["file"]):
             found.append(f"{GAP}splitbrain replay {shlex.quote(each['file'])}")
+    for known in verdict.get("known", ()):
+        found += wrap(f"Known: {known['finding']}, in {plural(known['runs'], 'run')}.", width, rest=GAP)
     return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst["file"])], width)
 
 

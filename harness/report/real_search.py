@@ -50,6 +50,10 @@ def render_search(
     width = terminal_width()
     head = headline(verdict, width)
     undecided, reports = _undecided(verdict["undecided"]["reasons"], width)
+    for sentence in (*_cleared(verdict.get("suspicions", ())), *verdict.get("remarks", ())):
+        undecided += wrap(sentence, width, GAP) if sentence not in verdict["reason"] else ()
+    to_settle = [each["settle"] for each in verdict.get("suspicions", ()) if each["settle"]]
+    reports += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
     if not verdict["violations"]:
         sentences = _covered(verdict)
         if cut_off := verdict.get("cut_off"):
@@ -62,9 +66,10 @@ def render_search(
         return joined([[*head, *limits, *undecided], reports])
     found, *others = verdict["violations"]
     also = []
-    for other in others:
-        also += wrap(f"Also found {other['finding']}: {_brief(other['summary'])}", width, rest=GAP)
-        also.append(command_line("report", "report", other["run"]))
+    for finding in others:
+        label = "Known:" if finding.get("known") else "Also found"
+        also += wrap(f"{label} {finding['finding']}: {_brief(finding['summary'])}", width, rest=GAP)
+        also.append(command_line("report", "report", finding["run"]))
     return with_found(
         head,
         found,
@@ -72,6 +77,18 @@ def render_search(
         [_finding(found, width, is_foreign=is_foreign), also, [*undecided, *reports]],
         width,
     )
+
+
+def _cleared(suspicions: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Tell of the outages that did not come back."""
+    cleared = [suspicion for suspicion in suspicions if suspicion["state"] == "cleared"]
+    if not cleared:
+        return []
+    sentence = (
+        f"{plural(len(cleared), 'run')} had an outage that did not come back when the run was repeated. With "
+        f"seed {cleared[0]['seed']}: {_brief(cleared[0]['reason'])}"
+    )
+    return [sentence]
 
 
 def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[str], list[str]]:
@@ -90,7 +107,8 @@ def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[s
 def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[str]:
     settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
     how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
-    lines = wrap(f"Found {found['finding']} {how}.", width)
+    known = " It is marked as known, and the search found nothing new." if found.get("known") else ""
+    lines = wrap(f"Found {found['finding']} {how}.{known}", width)
     if shrunk := found.get("shrunk"):
         run = shrunk["files"][1] if shrunk["repeated"] else found["run"]
         lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]

@@ -43,6 +43,7 @@ from ..judging.live_check import LiveCheckProcess
 from ..judging.remarks.disk_faults import with_hits
 from ..plugins.libraries import library_versions
 from ..plugins.revisions import revision_of
+from ..spec.ending import Ending
 from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
@@ -53,12 +54,14 @@ from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .real_phases import RealRun
 from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
+from .stalled_clients import StalledClients
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from datetime import datetime
 
     from ..backends.events import NodeExited
+    from ..backends.process_cluster import ProcessCluster
     from ..verdict import Verdict
     from .prepare import Prepared
 
@@ -171,10 +174,11 @@ def _perform(
             recorder.take_note(node, kind, fields, backend.now())
 
         backend.on_note = take_note
+        stalled = StalledClients(spec, resolved, recorder.attempts)
         interpreter = interpreter_for(
             spec,
             resolved,
-            with_pairs(PAIR_PERIOD, paced_operations(spec, workload)),
+            stalled.with_every_kind(with_pairs(PAIR_PERIOD, paced_operations(spec, workload))),
             trials.recording(recorder) if trials else recorder,
         )
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work
@@ -193,7 +197,7 @@ def _perform(
             interpreter,
             nemesis,
             lambda: interrupted() or found() is not None,
-            watch,
+            stalled.watching(watch),
             fail_fast=False,
         )
         run = RealRun(phases, recorder, backend, spec, workload, violation=lambda: live_check().violation())
@@ -210,13 +214,12 @@ def _perform(
                 interrupted=interrupted,
                 violation=lambda: live_check().violation(),
             )
+    except UsageError:
+        if not (spec.plan.known_to_start and (crashed := _crashed_while_forming(backend))):
+            raise
+        return crashed
     except OSError as error:
-        if error.errno in NO_ROOM:
-            raise UndecidedError(
-                f"The run in {directory.path} was aborted: {error.strerror}. Free some space and run it "
-                "again; `splitbrain check` can check what was recorded."
-            ) from error
-        raise HarnessError(f"The run in {directory.path} was aborted: {error}.") from error
+        raise _aborted(directory, error) from error
     finally:
         stack.close()
         backend.close()
@@ -241,6 +244,39 @@ def _perform(
         remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),
         clock=backend.origin,
         hosts=tuple(backend.clocks),
+        programs=tuple(backend.programs),
+    )
+
+
+def _aborted(directory: RunDirectory, error: OSError) -> Exception:
+    if error.errno in NO_ROOM:
+        return UndecidedError(
+            f"The run in {directory.path} was aborted: {error.strerror}. Free some space and run it "
+            "again; `splitbrain check` can check what was recorded."
+        )
+    return HarnessError(f"The run in {directory.path} was aborted: {error}.")
+
+
+def _crashed_while_forming(backend: ProcessCluster) -> Outcome | None:
+    """Return the outcome of a run that never began, if that is because a server came up and then crashed.
+
+    An exit before it listens may be a server's answer to a setting that a search has chosen.
+    """
+    nodes = tuple(
+        node
+        for node in backend.records.values()
+        for life in node.lives[-1:]
+        if node.is_down and node.up_when != "running" and life.up is not None and not life.error
+    )
+    if not nodes:
+        return None
+    return Outcome(
+        ended=backend.now(),
+        interrupted=True,
+        stopped=f"{nodes[0].name} crashed while the cluster was formed",
+        nodes=nodes,
+        ending=Ending(),
+        clock=backend.origin,
         programs=tuple(backend.programs),
     )
 

@@ -7,7 +7,7 @@ the first seed and the number of runs alone, and not on how many processes share
 from __future__ import annotations
 
 import math
-from contextlib import AbstractContextManager, closing, nullcontext
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from itertools import count
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -26,7 +26,7 @@ from .tally import SearchResult
 from .task import SAMPLE, Task
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
     from ..simulation.determinism import Divergence
 
@@ -90,6 +90,7 @@ def explore(
     seconds: float | None = None,
     jobs: int = 1,
     keep_going: bool = False,
+    is_known: Callable[[str], bool] = lambda _finding: False,
     guided: bool = False,
     check_determinism: Callable[[Task, int], Divergence | None] | None = None,
     progress: Callable[[SearchResult], object] = lambda _search: None,
@@ -103,6 +104,7 @@ def explore(
         seconds: real seconds, counted from the end of the first run.
         jobs: how many processes run seeds.
         keep_going: whether to continue after a violation.
+        is_known: tells by its ID a finding after which the search continues anyway.
         guided: is accepted for programs of earlier releases, and only warns (`compat/guided.py`).
         check_determinism: is called with the first seed. If it finds a divergence, nothing is searched.
         progress: is called after each run.
@@ -130,20 +132,33 @@ def explore(
     def is_overdue() -> bool:
         return monotonic() >= until_time + LAST_RUN_SECONDS if search.runs else never_began()
 
+    with (
+        _ending_early(search),
+        closing(runs),
+        time_limit(is_overdue, "No run finished in time: raise --time-limit."),
+    ):
+        for run in runs:
+            if run.verdict == FAILED:
+                search.stuck = run.reason
+                break
+            # Processes take a while to start on a busy machine: that is no time to search.
+            until_time = min(until_time, monotonic() + (math.inf if seconds is None else seconds))
+            search.add(run)
+            search.seconds = monotonic() - begun
+            progress(search)
+            is_found = run.verdict == "invalid" and (not wanted or wanted.intersection(run.kinds))
+            search.known.update(filter(is_known, run.findings))
+            if monotonic() >= until_time or (is_found and not (keep_going or search.is_known(run))):
+                break
+    search.seconds = monotonic() - begun
+    return search
+
+
+@contextmanager
+def _ending_early(search: SearchResult) -> Iterator[None]:
+    """Record in a search what has ended it, so that its report is not lost."""
     try:
-        with closing(runs), time_limit(is_overdue, "No run finished in time: raise --time-limit."):
-            for run in runs:
-                if run.verdict == FAILED:
-                    search.stuck = run.reason
-                    break
-                # Processes take a while to start on a busy machine: that is no time to search.
-                until_time = min(until_time, monotonic() + (math.inf if seconds is None else seconds))
-                search.add(run)
-                search.seconds = monotonic() - begun
-                progress(search)
-                is_found = run.verdict == "invalid" and (not wanted or wanted.intersection(run.kinds))
-                if monotonic() >= until_time or (is_found and not keep_going):
-                    break
+        yield
     except StuckError as error:
         search.stuck = "" if search.runs else str(error)
     except HarnessError as error:
@@ -152,5 +167,3 @@ def explore(
         search.stuck = str(error)
     except KeyboardInterrupt:
         search.interrupted = True
-    search.seconds = monotonic() - begun
-    return search

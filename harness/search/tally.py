@@ -38,6 +38,12 @@ class SearchResult(Tally):
     """The runs that did not pass, by seed."""
     passed: Counter[tuple[str, ...]] = field(default_factory=Counter)
     """The number of valid runs, by the faults that they had."""
+    known: set[str] = field(default_factory=set)
+    """The IDs of its findings that are marked as known."""
+
+    def is_known(self, run: RunResult) -> bool:
+        """Return whether a run showed a finding that is marked as known."""
+        return not self.known.isdisjoint(run.findings)
 
     def add(self, run: RunResult) -> None:
         """Count a run."""
@@ -61,9 +67,12 @@ class SearchResult(Tally):
         return case_of(space, self.failing[seed]) if seed in self.failing else draw(space, seed)
 
     def by_kind(self) -> dict[str, list[RunResult]]:
-        """Return the findings by kind, each list by seed; a run with several kinds is under each."""
+        """Return the findings by kind, each list by seed; a run with several kinds is under each.
+
+        Known findings are left out if there are new ones.
+        """
         kinds: dict[str, list[RunResult]] = {}
-        for finding in self.findings:
+        for finding in [run for run in self.findings if not self.is_known(run)] or self.findings:
             for kind in finding.kinds:
                 kinds.setdefault(kind, []).append(finding)
         return kinds

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
@@ -126,6 +127,7 @@ def summarise(
     try:
         if covered:
             outcome, coverage = measure(case, resolved)
+            outcome = dataclasses.replace(outcome, case=case)  # measuring changes nothing in the run
         else:
             outcome = simulate(case, resolved)
     except HarnessError as error:

@@ -53,6 +53,16 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
             }
             for kind, findings in search.by_kind().items()
         ],
+        "known": [
+            {
+                "finding": name,
+                "runs": len(runs),
+                "summary": runs[0].reason,
+                **_replay_of(files.get(runs[0].seed)),
+            }
+            for name in sorted(search.known)
+            if (runs := [run for run in search.findings if name in run.findings])
+        ],
         "unrepeated": list(search.unrepeated),
         "divergence": search.divergence or None,
         "undecided": {
@@ -78,7 +88,7 @@ def conclude_search(search: SearchResult, *, may_be_short: bool = False) -> Summ
     With `may_be_short`, fewer than `LEAST_RUNS` runs can pass, and need not reach the milestones. That is
     for campaigns and tests, whose authors choose a length that fits their suite.
     """
-    kinds = ", ".join(search.by_kind())
+    kinds = ", ".join(dict.fromkeys(kind for run in search.findings for kind in run.kinds))
     runs = "1 run" if search.runs == 1 else f"{search.runs} runs"
     return conclude(
         search,

@@ -11,6 +11,8 @@ from splitbrain.histories import build_history
 from ..backends.sim.environment import EPOCH
 from ..findings.fingerprint import fingerprint
 from ..judging.checks import RecordedRun, check_run
+from ..judging.second_runs import without_slow_answers
+from .patient_clients import only_slow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,6 +66,8 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
         epoch=EPOCH,
         quick=outcome.quick,
         settled=outcome.settled,
+        concurrency=outcome.concurrency,
     )
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    return Assessment([*aborted, *check_run(resolved, remains, timeout=CHECK_TIMEOUT)])
+    checks = check_run(resolved, remains, timeout=CHECK_TIMEOUT)
+    return Assessment([*aborted, *without_slow_answers(checks, only_slow(outcome.case, resolved, checks))])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ..judging.gather import only_reads
 from ..store.run_journals import RunResult
 from ..verdict import causes_of
 
@@ -37,7 +38,11 @@ def functions_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tup
     """Return how often each of the workload's functions was tried in a run, and how often it was ok."""
     if "operations-completed" in resolved.system.skipped_gates:
         return {}
-    counts = Counter((line.get("f"), line["type"]) for line in outcome.lines)
+    counts = Counter(
+        (line.get("f"), line["type"])
+        for line in outcome.lines
+        if line.get("f") != "txn" or not only_reads("txn", line["value"])  # those would hide that none writes
+    )
     return {
         f: (counts[f, "invoke"], counts[f, "ok"]) for f in resolved.workload.functions if counts[f, "invoke"]
     }

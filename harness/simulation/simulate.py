@@ -23,6 +23,7 @@ from ..spec.run_spec import RunSpec, ScriptedOperation, is_quick, settled_at
 from .mishaps import mishaps_of
 from .phases import Load, excuse_for_silence, final_timeout
 from .programs import refusals_as_usage_errors, simulated_classes
+from .stuck_nodes import StuckNodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -73,6 +74,9 @@ class SimulatedOutcome:
     """What each Python program printed and logged."""
     strikes: Sequence[PlannedFault] = ()
     """What the plan's chases did, as timed faults."""
+    concurrency: int = 0
+    case: RunSpec | None = None
+    """The case, if simulating it gives this very run again."""
 
     @property
     def mishaps(self) -> Mishaps | None:
@@ -161,19 +165,28 @@ def simulate(
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())
         nemesis = nemesis_for(case, resolved, world, interpreter, journal, probes=case.probes is not False)
-        seen_served = Served(history.lines)
+        seen_served, stuck = Served(history.lines), StuckNodes(case, resolved, history.lines)
+        recovery, patience = round(case.plan.recovery * SECOND), round(case.patience * SECOND)
+        has_served = False
+
+        def is_recovery_over(now: int) -> bool:
+            nonlocal has_served
+            has_served = has_served or seen_served(now)
+            is_late = now >= seen_served.since - recovery + patience
+            return (has_served or is_late) and not stuck.is_undecided(now, world.reach)
+
         course = drive(
             world,
             interpreter,
             nemesis,
             duration=round(case.plan.duration * SECOND),
-            recovery=round(case.plan.recovery * SECOND),
+            recovery=recovery,
             final=load.final(history.lines) if load else _rest_of(case),
             final_timeout=final_timeout(case, resolved),
             interrupted=lambda: is_enough or interrupted(),
             watch=seen,
-            patience=round(case.patience * SECOND),
-            served=seen_served,
+            patience=max(patience, recovery) + stuck.longest_wait,
+            served=is_recovery_over,
             fail_fast=enough is not None,
         )
     entries, hosts = world.trace.entries if world.trace else [], world.processes.hosts
@@ -203,6 +216,8 @@ def simulate(
         recorded=world.schedule.recorded,
         census=world.census,
         struck=world.processes.struck,
+        concurrency=case.concurrency,
+        case=case if prepare is None and not course.interrupted else None,
         quick=is_quick(case),
         settled=settled_at(case),
         waits=waits(entries, hosts, resolved.leader_notes) if entries else (),

@@ -16,6 +16,7 @@ from splitbrain.histories.gc_pause import collection_rare
 from ..backends.sim.environment import EVEN, USUAL
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveChecker
+from ..judging.second_runs import SecondRun
 from ..replay.file import write_replay
 from ..replay.replay import recorded
 from ..runner.prepare import Prepared, prepare_again
@@ -23,9 +24,11 @@ from ..runner.run import begin_record, first_crash, interrupts
 from ..spec.reach import Reach
 from ..spec.record import Outcome as RunOutcome
 from ..spec.record import RunRecord, finish
+from ..spec.resolve import resolve
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, Divergence, compare_traces
+from .patient_clients import only_slow
 from .programs import check_simulable_programs, with_hash_seed
 from .simulate import Lines, SimulatedOutcome, simulate
 
@@ -172,4 +175,10 @@ def _keep(
         divergence=None if divergence is None else divergence.sentence(),
     )
     finish(directory, record, recorded)
-    return judge_and_keep(directory)
+    verdict = judge_and_keep(directory)
+    if verdict.valid is False and (slow := only_slow(outcome.case, resolve(record.spec), verdict.checks)):
+        for checker in verdict.certificates.keys() & slow:
+            (directory.path / verdict.certificates[checker]).unlink()
+        SecondRun(only_slow=slow).keep(directory)
+        return judge_and_keep(directory)
+    return verdict

@@ -108,20 +108,28 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     plan: Any = None
     away: Mapping[str, str] = {}
     """The hosts that refused a real run for the moment, or were lost during it, each with the reason."""
+    is_follow_up: bool = False
+    """Whether it repeats the run with its seed, to settle an outage (`conclusion/suspicions.py`)."""
+    settle: tuple[str, ...] = ()
+    """After an outage, the arguments of the `splitbrain` command that settles it, but for its plan."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:
         """Return the run with the result that `splitbrain run --json` printed."""
         if verdict.get("error"):
-            return replace(self, verdict=FAILED, reason=verdict["reason"], causes=("harness-error",))
+            cause = "harness-error" if verdict["error"] == "harness" else "never-came-up"
+            return replace(self, verdict=FAILED, reason=verdict["reason"], causes=(cause,))
         word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
+        causes = set(verdict.get("causes", ()))
+        if word == "unknown" and "outage" in (verdict.get("context") or {}):
+            causes.add("did-not-serve")  # the verdict names only what has excused it
         return replace(
             self,
             verdict=word,
             kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
             findings=findings,
             reason="" if word == "valid" else verdict["reason"],
-            causes=tuple(verdict.get("causes", ())),
+            causes=tuple(sorted(causes)),
             under_faults=_seconds_under_faults(verdict),
         )
 

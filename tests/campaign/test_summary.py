@@ -161,7 +161,11 @@ def test_a_campaign_whose_failures_were_removed_is_no_pass(conclude):
 
 @pytest.mark.parametrize(("undecided", "code"), [(1, 0), (2, 2)])
 def test_more_than_half_the_runs_undecided_is_no_pass(conclude, undecided, code):
-    summary = conclude(VALID, *[{"verdict": "unknown", "reason": "too few operations"}] * undecided)
+    summary = conclude(
+        VALID,
+        *[{"verdict": "unknown", "reason": "too few operations", "causes": ("tested-too-little",)}]
+        * undecided,
+    )
     assert summary["exit_code"] == code
     assert ("too few operations" in summary["reason"]) is bool(code)
 
@@ -215,7 +219,9 @@ def test_the_page_says_how_far_a_test_looked(conclude):
 
 
 def test_the_verdict_counts_the_runs_that_were_unknown(conclude):
-    summary = conclude(VALID, VALID, {"verdict": "unknown", "reason": "a stall"}, plan='faults = "kill"\n')
+    summary = conclude(
+        VALID, VALID, {"verdict": "unknown", "causes": ("not-decided",)}, plan='faults = "kill"\n'
+    )
     assert summary["reason"].startswith("No violation in 3 runs. 1 of the runs was UNKNOWN.")
 
 

@@ -54,10 +54,12 @@ class Defect:
     fields: dict = field(default_factory=dict)
     is_interrupted: bool = False
     bugs: tuple = ()
+    only_seed: int | None = None
 
     def run(self, seed):
+        fields = self.fields if self.only_seed in (None, seed) else {}
         return RunResult(
-            system="kv", started="", seed=seed, **{"verdict": "valid", "functions": SERVED, **self.fields}
+            system="kv", started="", seed=seed, **{"verdict": "valid", "functions": SERVED, **fields}
         )
 
     @property
@@ -72,6 +74,9 @@ class Defect:
 DEFECTS = {
     "never succeeds": Defect({"functions": {**SERVED, "read": (50, 0)}}),
     "always undecided": Defect({"verdict": "unknown", "reason": "Out of time.", "causes": ("not-decided",)}),
+    "one outage": Defect(
+        {"verdict": "unknown", "reason": "Silent.", "causes": ("busy-machine",)}, only_seed=1
+    ),
     "interrupted": Defect(is_interrupted=True),
     "missed bug": Defect(bugs=(BUG,)),
     "a property raises": Defect({"verdict": "unknown", "reason": "It raised.", "causes": ("set-up",)}),
@@ -184,8 +189,8 @@ def bisect(defect, monkeypatch, _folder):
 
 
 COMMANDS = (simulated_search, every_crash, real_search, sweep, campaign, bug_matrix, mutate, replay, bisect)
-NOT_APPLICABLE = {(bisect, "missed bug")}
-"""A bisection looks for the revisions that lack the bug."""
+NOT_APPLICABLE = {(bisect, "missed bug"), (bisect, "one outage")}
+"""A bisection looks for the revisions that lack the bug, and takes no evidence from an undecided run."""
 
 
 @pytest.mark.parametrize("command", COMMANDS)

@@ -109,7 +109,7 @@ class Cluster:
     """The share of the writes that are aborted."""
     gives_up_on_bad_disk: bool = False
     is_starved: bool = False
-    """If so, a restarted node takes longer than it may."""
+    """If so, all operations time out after a restart, for longer than they may."""
     defect: Defect | None = None
     seed: int = 0
 
@@ -157,13 +157,15 @@ class Run:
 
     def works(self, node):
         life, slowness = self.nodes[node].lives[-1], self.cluster.catch_up_time * TICK
-        if life.started > 0 and self.cluster.is_starved:
-            slowness = 2 * STARTUP * SECOND
-        elif node == "db" or (life.started < 0 and node in self.apis):
+        if node == "db" or (life.started < 0 and node in self.apis):
             slowness = 0
         elif node in self.apis and (self.cluster.layout != "equals" or len(self.apis) == 1):
             slowness = min(slowness, SECOND)  # the system depends on it, and claims to recover
         return self.is_up(node) and self.now >= life.up + slowness
+
+    def is_overloaded(self):
+        restarted = max(node.lives[-1].started for node in self.nodes.values())
+        return self.cluster.is_starved and restarted > 0 and self.now < restarted + 2 * STARTUP * SECOND
 
     def is_in_charge(self, node, f, key):
         number, layout = self.apis.index(node), self.cluster.layout
@@ -220,7 +222,9 @@ class Run:
 
     def ask(self, node, f, key=None):
         status, lasts, error = "ok", TICK // 10, "500 internal error"
-        if not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
+        if self.is_overloaded():
+            status, lasts = "info", TICK - 1
+        elif not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
             status = "fail"
         elif self.lacks_needed_node(f):
             hangs = self.cluster.defect.symptom == "others-hang-without-it"
@@ -414,14 +418,13 @@ class Run:
             while unread and self.now < began + 3 * SECOND:
                 unread = [node for node in unread if self.ask(node, "final-read").type != "ok"]
                 self.tick(is_asking=False)
-        elif self.cluster.workload == "registers":
+        elif self.cluster.workload == "registers" and self.attempts.all.last_served():
             self.record(read_back=began, keys=len(KEYS))
             self.visit_keys("read")
             if waiting.wants_keys_written(self.facts()):
                 self.visit_keys("write")
 
-    def verdict(self):
-        self.record(starved="a process got 1% of a core" if self.cluster.is_starved else "")
+    def take_steps(self):
         step = self.wait(waiting.before_faults)
         self.record(warm=self.now if step is Next.GO_ON else None)
         for number, fault in enumerate(self.cluster.faults):
@@ -437,6 +440,10 @@ class Run:
         if not self.is_over:
             self.final_operations()
         self.await_recovery(is_asking=False)
+
+    def verdict(self):
+        self.record(starved="a process got 1% of a core" if self.cluster.is_starved else "")
+        self.take_steps()
         # `cut` stays empty: a run that was ended early must fail by the rule that ended it.
         judgement = judge_facts(self.facts())
         return conclude(judgement.checks, gates=judgement.gates, remarks=judgement.remarks, run="model")

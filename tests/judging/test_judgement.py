@@ -50,9 +50,25 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
 
 @pytest.mark.parametrize(("error", "is_excused"), [(CONFLICT, True), ("refused", False)])
 def test_a_conflict_excuses_a_rare_kind_that_never_succeeded_and_a_refusal_does_not(error, is_excused):
-    write = asked("n1", 1, 1.5, "fail", functions="write", error=error)
-    story = facts(asked("n1 n2 n3", 0, 30, functions="read"), write)
+    cas = asked("n1", 1, 1.5, "fail", functions="cas", error=error)
+    story = facts(asked("n1 n2 n3", 0, 30), cas, functions=("read", "write", "cas"))
     assert set(failed_gates(story)) == (set() if is_excused else {"operations-completed"})
+
+
+@pytest.mark.parametrize(
+    ("attempts", "functions", "passes"),
+    [
+        (
+            asked("n1 n2 n3", 0, 30, functions="read") + asked("n1", 1, 1.5, "fail", "write", error=CONFLICT),
+            ("read", "write"),
+            False,
+        ),
+        (asked("n1 n2 n3", 0, 30, functions="txn", only_reads=True), ("txn",), False),
+        (asked("n1 n2 n3", 0, 30, functions="read"), ("read",), True),
+    ],
+)
+def test_a_run_without_a_successful_write_passes_only_if_its_workload_has_none(attempts, functions, passes):
+    assert ("operations-completed" not in failed_gates(facts(attempts, functions=functions))) is passes
 
 
 def test_final_operations_that_were_cut_short_are_no_pass():
@@ -71,7 +87,7 @@ def test_a_crash_is_one_finding_and_not_an_outage_too():
 def test_an_interrupted_run_blames_nobody_for_what_it_did_not_wait_for():
     story = facts(SOUND, asked("n2", 30, 70, "fail"), changed=[worker(life(69))])
     assert [check.valid for check in verdict(story).checks] == ["unknown", False]
-    assert [check.valid for check in verdict(story, interrupted=True).checks] == [True]
+    assert [check.valid for check in verdict(story, interrupted=True).checks] == [True, "unknown"]
 
 
 def test_a_failed_set_up_is_said_before_what_follows_from_it():
@@ -219,10 +235,9 @@ def test_a_starved_machine_excuses_a_late_job_and_no_wrong_answer():
 @pytest.mark.parametrize(
     ("causes", "passes"),
     [
-        ([("did-not-serve",)], True),
-        ([("did-not-serve",), ("did-not-serve", "harness-error")], False),
+        ([("harness-error",)], True),
+        ([("set-up",), ("set-up", "harness-error")], False),
         ([("tested-too-little",), ("tested-too-little",), ("not-decided",), ("not-decided",)], True),
-        ([("busy-machine", "did-not-serve")] * 2, True),
     ],
 )
 def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_words(causes, passes):

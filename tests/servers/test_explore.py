@@ -14,7 +14,7 @@ from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.random_cases import RandomCases, case_of
-from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch, _faults_due
+from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
@@ -176,23 +176,6 @@ def test_a_run_that_outlasts_the_time_of_its_search_is_cut_off(tmp_path, monkeyp
     assert verdict_of(space, progress, 0)["valid"] == "unknown"
 
 
-def test_a_run_that_is_cut_off_is_compared_with_the_slowest_that_recovered_and_passed(etcd, tmp_path):
-    search, (case,) = RealSearch(etcd, tmp_path, Budget(60), 0), cases(etcd, 1)
-    plan, faults = case.plan(etcd), sum(episode.seconds for episode in case.episodes)
-    for verdict, waited in (("valid", 7), ("valid", 7), ("valid", 7), ("valid", 20), ("unknown", 40)):
-        result = RunResult(system="etcd", started="", seed=0, verdict=verdict, seconds=faults + waited)
-        search.progress.case_runs.append(CaseRun(case, plan, result, 1.0))
-    assert search._longest_wait() == pytest.approx(20)
-
-
-def test_a_run_that_still_injects_faults_is_not_late_however_far_it_is_behind_its_plan(etcd):
-    (case,) = cases(etcd, 1)
-    begun = CaseRun(case, case.plan(etcd), RunResult(system="etcd", started="", seed=0), 0.0)
-    last = begun.plan.faults[-1]
-    assert _faults_due(begun, {}) == sum(episode.seconds for episode in case.episodes)
-    assert _faults_due(begun, {"context": {"faults": [{"id": last.id, "began": 500.0}]}}) == 500 + last.lasts
-
-
 def test_log_lines_differ_by_their_words_alone():
     line = "2026-01-02 10:00:0{0}.13 I | raft: 8e9e05c5216469{0}d became {1} at term {0} in S-R3F-{2}"
     assert kind_of(line.format(1, "leader", "yeuKQvzf")) == kind_of(line.format(2, "leader", "aBcdEFgh"))
@@ -223,7 +206,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         return CaseRun(
             case,
             case.plan(space),
-            RunResult(system="toy", started="", seed=case.seed, verdict=word, reason="It was slow."),
+            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=("set-up",)),
             1.0,
         )
 

@@ -74,3 +74,20 @@ class DreamingSystem(KvSystem):
 
     name = "dreaming"
     milestones: ClassVar = {"write": NotePattern("applied"), "eclipse": NotePattern("eclipse")}
+
+
+class CrashingOnce(KvNode):
+    """Raises at the first reply of a process, and never again."""
+
+    has_crashed = False
+
+    def reply(self, request, body, /, **options):
+        if not CrashingOnce.has_crashed:
+            CrashingOnce.has_crashed = True
+            raise RuntimeError("once")
+        super().reply(request, body, **options)
+
+
+class CrashingOnceSystem(KvSystem):
+    name = "crashing-once"
+    roles: ClassVar = {"server": Role(CrashingOnce, 1)}

@@ -1,17 +1,20 @@
 """Campaigns: what counts, when they end, and what they may claim."""
 
 from dataclasses import replace
+from datetime import date
 from pathlib import Path
 
 import pytest
 
 from splitbrain.conclusion.tally import Undecided
+from splitbrain.findings.known import known_findings
+from splitbrain.findings.marks import change_remark
 from splitbrain.search.explore import explore, search_task
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits, Vocabulary
 from splitbrain.search.tally import SearchResult
-from splitbrain.search.task import Task, repeats
+from splitbrain.search.task import Task, repeats, summarise
 from splitbrain.search.verdict import judge, verdict_of
 from splitbrain.simulation.simulate import simulate
 from splitbrain.store.run_journals import RunResult
@@ -185,3 +188,31 @@ def test_a_fault_with_an_aim_hits_nothing_else(fault):
             hit |= {"/".join(sorted(map(roles.get, link))) for link in record.impaired}
     assert hit == {fault.partition("@")[2]}
     assert "fault model" not in verdict_of(explore(task, seeds=3), {})["reason"]
+
+
+def test_a_crash_is_a_violation_even_if_it_does_not_come_back():
+    valid, reason = judge(explore(Task(f"{DOUBTFUL}:CrashingOnceSystem", (), Limits(), sample=0), seeds=1))
+    assert valid is False
+    assert "crashed with seed 0, though not when that run was repeated" in reason
+
+
+def test_an_error_of_ours_costs_a_search_one_run(kv, monkeypatch):
+    def broken(space, case, *arguments, **options):
+        return 1 / 0 if case.seed == 1 else summarise(space, case, *arguments, **options)
+
+    monkeypatch.setattr("splitbrain.search.task.summarise", broken)
+    search = explore(kv, seeds=3)
+    assert (search.runs, list(search.undecided)) == (3, [1])
+    assert "ZeroDivisionError" in search.undecided[1].reason
+
+
+@pytest.mark.parametrize(("until", "goes_on"), [(date.max, True), (date(2020, 1, 1), False)])
+def test_a_search_goes_on_past_a_finding_while_it_is_known_and_lists_it_apart(tmp_path, until, goes_on):
+    volatile = Path(__file__).parents[2] / "docs/examples/volatile.py"
+    task = Task(f"{volatile}:Volatile", (), Limits(faults=("kill",)), sample=0)
+    first = explore(task, seeds=20)
+    (name,) = first.findings[0].findings
+    change_remark(tmp_path, name, known_until=until)
+    verdict = verdict_of(explore(task, seeds=first.runs + 1, is_known=known_findings(tmp_path)), {})
+    assert (verdict["valid"], verdict["runs"]) == (False, first.runs + goes_on)
+    assert [known["finding"] for known in verdict["known"]] == [name] * goes_on

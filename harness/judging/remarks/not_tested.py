@@ -7,6 +7,7 @@ from collections import defaultdict
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
+from ...faults.claims import WEATHER, implied_weather
 from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
@@ -42,8 +43,12 @@ def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
             spared[name] = sorted(missed)
     claimed = [SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())]
     is_alone = len(facts.members) == 1
+    # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
+    tested = hit.keys() - WEATHER.keys() if facts.is_safety_only else hit.keys()
     unused = [
-        name for name in sorted({*claimed}) if name not in hit and not (is_alone and _needs_peers(name))
+        name
+        for name in sorted({*claimed, *implied_weather(system)} - tested)
+        if not (is_alone and _needs_peers(name))
     ]
     return {
         "hit": {name: sorted(own) for name, own in sorted(hit.items())},

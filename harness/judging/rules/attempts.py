@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from splitbrain.systems.errors import was_decided
 
 from ...support.log_lines import kind_of
-from .thresholds import SIGNIFICANCE_LEVEL
+from .thresholds import PROMPT, SIGNIFICANCE_LEVEL
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -59,6 +59,11 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     def kind(self) -> str:
         """Its function, with transactions told apart: a node that is read-only serves half of those."""
         return READ_ONLY_TXN if self.only_reads else self.f
+
+    @property
+    def is_prompt(self) -> bool:
+        """Whether it ended too soon to have timed out."""
+        return self.ended - self.invoked < PROMPT
 
     @property
     def served(self) -> bool:

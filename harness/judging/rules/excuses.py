@@ -4,6 +4,8 @@ A server may stop, or refuse to serve, when its disk is full, failing or damaged
 its cluster. Once it has gone back to work, it has accepted what it found, and a later failure is its own.
 
 Silence has further excuses, which make a run unknown: a starved machine, and a fault that may still be on.
+A starved machine explains only that something is slow. It does not explain that nodes refuse at once, that
+one is silent while the others serve, or that a cluster is silent while another one beside it serves.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
 from .attempts import FOREVER, Attempt
 from .objections import Excuse
-from .thresholds import MIN_ABORTS, SETTLE
+from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -153,12 +155,40 @@ def starvation(facts: Facts) -> Excuse | None:
     return None
 
 
-def excuse_for_silence(facts: Facts, last_worked: int, nodes: Collection[str] = ()) -> Excuse | None:
+def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
+    """Return whether a starved machine can have caused some failures."""
+    is_starting = any(life.up is None for node in facts.nodes.values() for life in node.lives[-1:])
+    if not refusals or is_starting:
+        return True
+    if facts.has_served_beside:
+        return False
+    start, end = min(each.invoked for each in refusals), max(each.invoked for each in refusals)
+    failing = {attempt.node for attempt in refusals}
+
+    def are_steady(answers: Sequence[Attempt], among: Sequence[Attempt]) -> bool:
+        parts = {(each.invoked - start) * PARTS_OF_AN_OUTAGE // (end - start + 1) for each in answers}
+        return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
+
+    by_node = ([attempt for attempt in refusals if attempt.node == node] for node in failing)
+    if all(are_steady([each for each in failures if each.is_prompt], failures) for failures in by_node):
+        return False
+    kinds = {attempt.kind for attempt in refusals}
+    meanwhile = [each for each in facts.attempts.all.invoked_during(start, end) if each.kind in kinds]
+    if facts.has_hosts or any(each.served for each in meanwhile if each.node in failing):
+        return True  # its own host may be the slow one, or it is not silent
+    elsewhere = [attempt for attempt in meanwhile if attempt.node not in failing]
+    return not are_steady([attempt for attempt in elsewhere if attempt.served], elsewhere)
+
+
+def excuse_for_silence(
+    facts: Facts, last_worked: int, nodes: Collection[str] = (), refusals: Sequence[Attempt] = ()
+) -> Excuse | None:
     """Return why something that last worked at some time need not work now.
 
     `nodes` are those that fail while others serve. Each may stop on a bad disk, so it may as well refuse.
+    `refusals` are the attempts that show the silence, if clients saw it.
     """
-    if excuse := starvation(facts):
+    if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
         return excuse
     if facts.errors or _may_have_a_fault_on(facts):
         return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")

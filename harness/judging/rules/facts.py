@@ -70,6 +70,10 @@ class Facts:
     """Whether the plan says that the system need not serve."""
     aimed_series: Collection[str] = ()
     """The ids of the plan's series of strikes that name their crash point."""
+    has_hosts: bool = False
+    """Whether its nodes were placed on other machines."""
+    has_served_beside: bool = False
+    """Whether a run without faults served on the same machine throughout this one (`second_runs.py`)."""
     errors: Sequence[str] = ()
     """The harness's own."""
 

@@ -19,6 +19,7 @@ from .objections import Doubt, Objection, unless
 from .rates import judge_rates, remarks_on_excused_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
+from .stalls import judge_cut_off, judge_stalls
 from .workers import judge_workers
 
 if TYPE_CHECKING:
@@ -75,6 +76,8 @@ def judge_facts(
         gates.append(Gate("final-phase-completed", held=not cut, observed=cut or "to its end"))
         if not has_crashed:  # or the silence of the dead would be a second finding
             checks += _recovery(facts, checks)
+    else:
+        checks += _cut_off(facts, checks)
     gates += final_reads_answered(facts)
     gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
 
@@ -108,8 +111,14 @@ def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]
         found["readable"] = list(judge_keys(facts))
     # A node that serves nothing and a key that is broken also raise the rates, and say more.
     if not any(isinstance(objection, Violation) for objection in chain(*found.values())):
-        found["recovery"] = [*service, *judge_rates(facts)]
+        found["recovery"] = [*service, *judge_rates(facts)] or [*judge_stalls(facts)]
     return [_check(name, "operations", objections) for name, objections in found.items() if objections]
+
+
+def _cut_off(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
+    """Return an undecided check if an interrupted run had an outage, and no violation that explains it."""
+    doubts = [] if any(check.valid is False for check in checked) else list(judge_cut_off(facts))
+    return [_check("recovery", "operations", doubts)] if doubts else []
 
 
 def _check(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:

@@ -130,7 +130,7 @@ def _objections(
         for attempt in history
         if attempt.served and attempt.node == first.node and attempt.kind == first.kind
     ]
-    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0))
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0), (), refusals)
     if excuse is None and is_served and not worked and _redirections(facts, first.kind):
         excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
     cited = [(first, str(first.error)), (last, str(last.error))]

@@ -8,10 +8,11 @@ that does not serve under a fault which it claims to tolerate.
     group      the attempts that are compared: of one kind or of all, through one node or through all
     rise       a group whose share of failures is higher in a window than in the baseline
 
-A failure is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py`
-is still waiting for it. Or the node has no role, and enough other nodes served meanwhile. A rise counts if it
-lasts, and if chance does not explain it. It is a violation only if it outlasts the patience and leaves no
-doubt. Otherwise it makes the run unknown.
+A node that never serves a kind of operation, as a follower may, is no evidence either way. Any other failure
+is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py` is still
+waiting for it. Or the node has no role, and enough other nodes served meanwhile. A rise counts if it lasts,
+and if chance does not explain it. It is a violation only if it outlasts the patience and leaves no doubt.
+Otherwise it makes the run unknown.
 
 A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
 window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
@@ -34,7 +35,7 @@ from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import calm_spans, most_at_once, owes_service
+from .service import able_to_serve, calm_spans, most_at_once, owes_service
 from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
@@ -126,6 +127,11 @@ def judge_rates(facts: Facts) -> list[Objection]:
     """Return an objection to the worst rise of each span in which service was owed."""
     found = (_objection_in(facts, span) for span in owed_spans(facts))
     return [objection for objection in found if objection is not None]
+
+
+def spans_with_a_rise(facts: Facts) -> list[OwedSpan]:
+    """Return the spans to which `judge_rates` objects."""
+    return [span for span in owed_spans(facts) if _objection_in(facts, span) is not None]
 
 
 def remarks_on_excused_failures(facts: Facts) -> list[str]:
@@ -270,10 +276,11 @@ def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt
     for kind, tracks in facts.tracks.items():
         if not any(track.last_served(window.end) for track in tracks.values()):
             continue  # an operation that never worked fails a sanity check of its own
+        witnesses = able_to_serve(tracks, nodes, window.end)
         by_node = {
             node: track.within(max(window.start, _back_at(facts, node, window)), window.end)
             for node, track in tracks.items()
-            if node in nodes
+            if node in witnesses
         }
         counted += _without_standbys(facts, kind, by_node)
     return sorted(counted, key=lambda attempt: attempt.invoked)
@@ -404,6 +411,8 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
     counts = (
         f"{share.failed:,} of {share.total:,} {what} failed in {seconds(rise.window.end - rise.window.start)}"
     )
+    if len(failed := {attempt.kind for attempt in rise.failures}) == 1 and len(kinds) > 1:
+        counts += f" (only {min(failed)} operations)"
     usual = f"Before the faults, {before.failed:,} of {before.total:,} did."
     if span.faults:
         return (
@@ -415,7 +424,7 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
 
 def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
     failures = rise.failures
-    if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame):
+    if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame, failures):
         return excuse
     refusable = [attempt.kind for attempt in failures if attempt.kind not in NEVER_REFUSED]
     if 2 * len(refusable) > len(failures):

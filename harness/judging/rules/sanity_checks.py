@@ -25,7 +25,7 @@ from ... import parts
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
 from ...verdict import Aside, Gate
-from .attempts import FOREVER, READS, Track, not_tried, unseen
+from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import effective_faults, misses
@@ -76,11 +76,18 @@ def _completed(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
     never = [f for f in in_vain if f in beyond_chance or _failed_without_a_fault(functions[f], facts)]
+    if not facts.strikes_messages and not any(map(_has_written, facts.attempts.all)):
+        never += [f for f in functions if f in WRITES and f not in never]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if never:
         observed["never"] = never
     gate = Gate("operations-completed", counts["ok"] > 0 and not never, observed)
     return with_gaps(gate, {WHOLE_RUN: set(in_vain)})
+
+
+def _has_written(attempt: Attempt) -> bool:
+    """Reads of an empty store are always right, so no chance excuses a run without any write."""
+    return attempt.status == "ok" and attempt.applied and (attempt.kind in WRITES or attempt.f == "cas")
 
 
 def _failed_without_a_fault(track: Track, facts: Facts) -> bool:

@@ -19,14 +19,14 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.topology import Up
 
 from ...verdict import Cause
-from .attempts import NEVER_REFUSED, Attempt, Track, commonest_errors
+from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import HEALTH, Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ...spec.ending import Ending
 
@@ -125,8 +125,15 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
     overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node), horizon)]
     # Of a node that was never asked before the faults, nobody knows whether it is a standby.
     is_proved = len(tracks) - len(overdue) < needed
-    blamed = {node: own for node, own in refusing.items() if node not in standbys and serving}
-    return Outage(kind, blamed or refusing, is_total=not serving, is_proved=is_proved)
+    blamed = {node: refusals for node, refusals in refusing.items() if node not in standbys and serving}
+    blamed = blamed or {node: refusing[node] for node in able_to_serve(tracks, refusing, quiet.end)}
+    return Outage(kind, blamed, is_total=not serving, is_proved=is_proved)
+
+
+def able_to_serve(tracks: Mapping[str, Track], nodes: Collection[str], until: int) -> list[str]:
+    """Leave out the nodes that have always refused. If all have, one of them should have taken over."""
+    able = [node for node in nodes if node in tracks and tracks[node].last_served(until)]
+    return able or list(nodes)
 
 
 def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bool:
@@ -209,7 +216,8 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         began, stopped
     )
 
-    what = "operation" if is_silent else listed(kinds, "or")
+    was_asked_for_all = facts.has_load_command or not set(kinds) <= READS or facts.tracks.keys() <= READS
+    what = "operation" if is_silent and was_asked_for_all else listed(kinds, "or")
     if worst.kind == HEALTH:
         headline = f"{listed(nodes)} passed no health check"
     elif facts.has_load_command:
@@ -245,7 +253,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
     }
     excuse = excuse_for_errors(refusals) or excuse_for_silence(
-        facts, stopped, () if worst.is_total else nodes
+        facts, stopped, () if worst.is_total else nodes, refusals
     )
     if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")

@@ -73,6 +73,10 @@ ANSWERS_BESIDE_A_HANG = 10
 
 # A starved machine.
 
+PROMPT = SECOND // 5
+"""A refusal that comes sooner is the node's own answer, and no timeout of ours or of a client library."""
+PARTS_OF_AN_OUTAGE = 8
+"""Answers in each of so many equal parts of an outage show that the machine worked throughout."""
 MIN_SHARE_OF_A_CORE = 0.1
 """With a tenth of a core, the wait for a recovery still has a second of work in it."""
 MAX_STALL = 3 * SECOND

@@ -18,7 +18,7 @@ from ...spec.reach import Reach
 from .healthy_spans import Serving
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -66,8 +66,33 @@ def owed_spans(facts: Facts) -> list[OwedSpan]:
         if sets := serving.sets(disturbed_by(on, changed)):
             start = changed + facts.recovery + facts.skip_idle
             nodes = frozenset.intersection(*sets)
+            nodes |= _keeping_their_role(
+                facts, {fault.id for fault in on}, nodes, changed + facts.recovery, stop
+            )
             spans.append(OwedSpan(changed, start, stop, nodes, tuple(fault.id for fault in on)))
     return spans
+
+
+def _keeping_their_role(
+    facts: Facts, faults: Collection[str], others: Collection[str], start: int, end: int
+) -> set[str]:
+    """Return the nodes under maintenance or the like that serve a kind of operation which the others don't.
+
+    Such a fault need not depose a leader. Its followers then go on refusing, and only it can tell an outage.
+    """
+    touched = {
+        node
+        for fault in facts.faults
+        if fault.id in faults and not (fault.silent or fault.impaired)
+        for node in fault.nodes
+    }
+    return {
+        node
+        for tracks in facts.tracks.values()
+        for node in tracks.keys() & touched
+        if tracks[node].last_served(end)
+        if not any(tracks[other].succeeded_during(start, end) for other in tracks.keys() & others)
+    }
 
 
 def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:

@@ -29,7 +29,8 @@ A search has time for only dozens of real runs, so it does not leave them all to
 
 The search plans its runs to end within `--time-limit`, judging by how long the earlier runs took. Once it is
 10 % over `--time-limit`, it cuts off the remaining runs. A run that is cut off counts only if it shows a
-violation, or as UNKNOWN if it had waited for the system for longer than other runs did. If `--time-limit` may
-be too short for one run to start and to prove an outage, the command says so at the start, and still finishes
-its first run.
+violation or an outage. If `--time-limit` may be too short for one run to start and to prove an outage, the
+command says so at the start, and still finishes its first run.
+
+A run with an outage that it could not prove is repeated (`follow_up.py`), as soon as `agenda.py` allows.
 """

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import json
+import math
 import os
+from collections import deque
+from dataclasses import replace
 from pathlib import Path
+from statistics import fmean
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -14,6 +18,8 @@ from ...support.workers import cores
 
 if TYPE_CHECKING:
     from ...faults.plan import Plan
+    from ...runner.prepare import RunOptions
+    from ...spec.run_spec import RunSpec
 
 
 class Pace(NamedTuple):
@@ -22,12 +28,17 @@ class Pace(NamedTuple):
     seconds: float
     spare: float
     per_core: int
+    starts_slowly: bool = False
 
 
-OF_SERVERS = Pace(2.0, 0.6, 3)
+OF_SERVERS = Pace(2.0, 0.6, 3, starts_slowly=True)
 """A server may take seconds to start, and only then shows what it needs."""
 OF_DENSE_CASES = Pace(0.2, 0.35, 10)
 """These are at work at once, and mostly wait."""
+DEMANDS_KEPT = 30
+USABLE_SHARE = 0.8
+"""The rest of the machine is for restarts, which cost a server more than its clients do."""
+LEAST_LOAD_FACTOR = 0.5
 
 
 def write_plan(path: Path, plan: Plan) -> str:
@@ -39,23 +50,53 @@ def write_plan(path: Path, plan: Plan) -> str:
 
 
 class Capacity:
-    """Decides whether one more cluster may start: up to `jobs`, or else while there is CPU to spare."""
+    """Fits a search to its machine: how many clusters run at once, unless `jobs` says, and under what load.
+
+    A cluster that is starting, or whose clients wait out a fault, leaves the machine idle for a while. So one
+    more starts only if there is also room for what clusters have needed on average while they were at work.
+    """
 
     def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
         self._jobs, self._pace = jobs, pace
         self._since, self._idle = monotonic(), _idle_seconds()
+        self._most = pace.per_core * cores()
+        self._demands: deque[float] = deque(maxlen=DEMANDS_KEPT)
+        """The cores that were busy for each cluster, at the last measurements."""
+        self._load_factor = math.inf
+        """How many times the usual load a run may have."""
 
-    def has_room(self, running: int) -> bool:
+    def has_room(self, running: int, *, are_at_work: bool = True) -> bool:
         """Return whether another cluster may start beside the running ones."""
         if self._jobs is not None:
             return running < self._jobs
         now, pace = monotonic(), self._pace
-        if running and now - self._since < pace.seconds:
+        if not running or (pace.starts_slowly and not are_at_work):
+            self._since, self._idle = now, _idle_seconds()
+            return not running
+        if now - self._since < pace.seconds:
             return False
         idle = _idle_seconds()
-        spare = (idle - self._idle) / max(now - self._since, pace.seconds)
+        spare = (idle - self._idle) / (now - self._since)
         self._since, self._idle = now, idle
-        return not running or (running < pace.per_core * cores() and spare >= pace.spare)
+        self._demands.append((cores() - spare) / running)
+        fits = not pace.starts_slowly or (running + 1) * fmean(self._demands) <= USABLE_SHARE * cores()
+        return running < self._most and spare >= pace.spare and fits
+
+    def back_off(self, clusters: int, options: RunOptions, usual: RunSpec) -> None:
+        """Take note that a run did not serve while the machine was busy with so many clusters."""
+        self._most = max(1, min(self._most, clusters - 1))
+        factor = options.rate / usual.rate if options.rate and usual.rate else 1.0
+        if factor > 1 or clusters == 1:
+            self._load_factor = max(LEAST_LOAD_FACTOR, min(self._load_factor, factor / 2))
+
+    def fitted(self, options: RunOptions, usual: RunSpec) -> RunOptions:
+        """Return the options of a run, with no more load than the machine has served."""
+        rate, clients = options.rate or usual.rate, options.concurrency or usual.concurrency
+        if not usual.rate or rate <= self._load_factor * usual.rate:
+            return options
+        share = self._load_factor * usual.rate / rate
+        fewer = max(usual.concurrency, round(share * clients))  # each node keeps its clients
+        return replace(options, rate=share * rate, concurrency=options.concurrency and min(clients, fewer))
 
 
 def _idle_seconds() -> float:

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 import shutil
-from collections import Counter
-from dataclasses import dataclass, field, replace
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from statistics import median
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from msgspec import structs
 
 from splitbrain.systems.contract import SECOND
 
-from ...conclusion.tally import Tally, Undecided
+from ...conclusion.suspicions import has_outage
 from ...errors import HarnessError, UndecidedError, UsageError, writing
-from ...findings.fingerprint import Fingerprint, fingerprints
+from ...findings.fingerprint import fingerprints
 from ...judging.judge import judge_and_keep
 from ...judging.rules.thresholds import real_patience
 from ...judging.signatures import HEADLINE, hidden_shape
@@ -26,21 +27,24 @@ from ...runner.run import FAILED_START
 from ...runner.unfinished import scratch_store, with_what_was_recorded
 from ...spec.options import run_words
 from ...store.directory import RunDirectory, move_run
-from ...store.run_journals import RunResult, record_runs
-from ...support.subcommand import Subcommand
+from ...store.run_journals import FAILED, RunResult, record_runs
+from ...support.internal_errors import internal_error
 from ...support.typed_json import to_json
 from ...support.workers import cores
-from .coverage import Feature, leader_changes
+from .agenda import Agenda, FollowUp
+from .coverage import leader_changes
 from .dense import has_dense_cases
+from .follow_up import PLAN_FILE, PlannedRun
 from .generate import SKIPPED_OUTAGE
-from .points import Points
+from .progress import CaseRun as CaseRun  # noqa: PLC0414  sources of cases take both from here
+from .progress import Progress as Progress  # noqa: PLC0414
 from .random_cases import RandomCases
 from .runs import OF_DENSE_CASES, OF_SERVERS, Capacity, write_plan
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ...faults.plan import Plan
+    from ...support.subcommand import Subcommand
     from .cases import RealCase
     from .space import RealSpace
 
@@ -50,72 +54,6 @@ START_SECONDS = 3.0
 MOST_FAILURES = 5
 OVERTIME_FACTOR = 1.1
 """Runs that go on after this many times the search's time are cut off. They then need a moment to end."""
-CUT_OFF = "The search ran out of time while this run was still waiting for the system to recover."
-
-
-@dataclass(frozen=True)
-class CaseRun:
-    """A case that was run. `result` is its line in the store's journal, and `run` its directory, if kept."""
-
-    case: RealCase
-    plan: Plan
-    result: RunResult
-    ended: float
-    """Seconds into the search at which the run ended. While it goes on, those at which it began."""
-    finding: Fingerprint | None = None
-    run: Path | None = None
-    leader_changes: int = 0
-    occurrences: Sequence[Mapping[str, Any]] = ()
-    """The faults that struck, as in the `context` of its verdict."""
-    other_findings: Sequence[Fingerprint] = ()
-    hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    not_tested: Mapping[str, Any] = field(default_factory=dict)
-    """Both as in the `coverage` of its verdict."""
-
-    @property
-    def findings(self) -> list[Fingerprint]:
-        """A finding for each distinct violation, that of its headline first."""
-        if self.finding is None:
-            return []
-        return [self.finding, *self.other_findings]
-
-
-@dataclass
-class Progress:
-    """The state of a search. `seen` counts the runs that showed each feature."""
-
-    case_runs: list[CaseRun] = field(default_factory=list)
-    seen: Counter[Feature] = field(default_factory=Counter)
-    points: Points = field(default_factory=Points)
-    last_new: int = 0
-    """The number of the last run that showed something new."""
-    running: int = 0
-    most_at_once: int = 0
-    seconds: float = 0.0
-    interrupted: bool = False
-    cut_off: int = 0
-    """The runs that don't count, because the time ran out before they had ended."""
-    left_out: dict[str, str] = field(default_factory=dict)
-    """The default faults that a host can't have, each with the reason."""
-
-    @property
-    def findings(self) -> dict[str, list[CaseRun]]:
-        """The failed runs, by the id of their finding."""
-        found: dict[str, list[CaseRun]] = {}
-        for case_run in self.case_runs:
-            for finding in case_run.findings:
-                found.setdefault(finding.id, []).append(case_run)
-        return found
-
-    @property
-    def tally(self) -> Tally:
-        """The sums over the runs so far."""
-        return Tally.of((case_run.result for case_run in self.case_runs), interrupted=self.interrupted)
-
-    @property
-    def undecided(self) -> dict[int, Undecided]:
-        """The reason of each run that decided nothing, by seed."""
-        return self.tally.undecided
 
 
 @dataclass(frozen=True)
@@ -125,6 +63,16 @@ class Budget:
     seconds: float | None = None
     runs: int | None = None
     jobs: int | None = None
+    overtime: float = 0.0
+    """Further seconds in which only outages are followed up, if they stand in the way of a pass."""
+
+
+class _Running(NamedTuple):
+    """A run that is under way."""
+
+    begun: CaseRun
+    planned: PlannedRun
+    needs_the_machine: bool
 
 
 class CaseSource(Protocol):
@@ -166,7 +114,10 @@ class RealSearch:
         self._may_leave_out = source is None and not space.has_named_faults
         self._source = source or RandomCases(space, seed, self.progress)
         self._keeps_time = source is None and budget.seconds is not None  # a sweep ends by itself
-        self._running: dict[Subcommand, CaseRun] = {}
+        self._follows_up = source is None  # a sweep repeats its trials itself
+        self._agenda = Agenda(self.progress)
+        self._capacity = Capacity(budget.jobs, OF_DENSE_CASES if self._is_dense else OF_SERVERS)
+        self._running: dict[Subcommand, _Running] = {}
         self._revision = revision_of(space.system)
         self._failures = 0
 
@@ -182,37 +133,65 @@ class RealSearch:
             return self._search(is_enough, work)
 
     def _search(self, is_enough: Callable[[Progress], bool], work: Path) -> Progress:
-        progress, capacity = (
-            self.progress,
-            Capacity(self._budget.jobs, OF_DENSE_CASES if self._is_dense else OF_SERVERS),
-        )
+        progress = self.progress
         try:
-            while not is_enough(progress) and (self._running or self._wants_more()):
-                # A run that is only being checked has no cluster any more, so the next one may begin.
-                clusters = sum(not _is_torn_down(process.store) for process in self._running)
-                keeps_up = len(self._running) <= 2 * clusters + 1
-                if self._wants_more() and keeps_up and capacity.has_room(clusters):
-                    if (case := self._next_case()) is not None:
-                        progress.most_at_once = max(progress.most_at_once, clusters + 1)
-                        self._start(case, work)
-                    elif not self._running:
-                        break
+            while not is_enough(progress) and (self._start_next(work) or self._running):
                 sleep(POLL_SECONDS)
                 self._collect()
-                if self._is_over_time():
-                    self._cut_off()
-                    break
+                self._cut_off()
         except KeyboardInterrupt:
             progress.interrupted = True
+        except (UsageError, UndecidedError, HarnessError) as error:
+            if not progress.findings:
+                raise
+            progress.stuck = str(error)
+        except Exception as error:
+            if not progress.case_runs:
+                raise
+            progress.stuck = f"It met {internal_error(error)}. Please report that."
         finally:
-            for each in self._running:
-                each.interrupt()
-            for each, begun in self._running.items():
-                verdict = with_what_was_recorded(each.stopped_verdict(), each.store)
+            for process in self._running:
+                process.interrupt()
+            for process, running in self._running.items():
+                verdict = with_what_was_recorded(process.stopped_verdict(), process.store)
                 # A sweep learns only from whole runs. The scratch store still keeps those that failed.
                 if verdict["valid"] is False and isinstance(self._source, RandomCases):
-                    self._add(begun, verdict, each.store)
+                    self._add(running, verdict, process.store)
         return progress
+
+    def _start_next(self, work: Path) -> bool:
+        """Start a follow-up or a new case, if one is due and the machine has room. Return whether it did."""
+        # A run that is only being checked has no cluster any more, so the next one may begin.
+        clusters = {
+            process: run for process, run in self._running.items() if not _is_torn_down(process.store)
+        }
+        started = len(self.progress.case_runs) + len(self._running)
+        if self._budget.runs is not None and started >= self._budget.runs:
+            return False
+        if len(self._running) > 2 * len(clusters) + 1 or any(
+            run.needs_the_machine for run in clusters.values()
+        ):
+            return False
+        has_time = self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
+        has_new_cases = has_time or not (started or self.progress.cut_off)
+        left = self._deadline(is_follow_up=True) - self.progress.seconds
+        follow_up = self._agenda.due(left, has_new_cases=has_new_cases)
+        needs_the_machine = follow_up is not None and follow_up.needs_the_machine and self._agenda.may_pass
+        if not (follow_up or has_new_cases) or (needs_the_machine and clusters):
+            return False
+        are_at_work = all(_is_at_work(process.store) for process in clusters)
+        if not self._capacity.has_room(len(clusters), are_at_work=are_at_work):
+            return False
+        if follow_up is not None:
+            self._agenda.begin(follow_up)
+            self._start(follow_up.case, follow_up.planned, work, needs_the_machine=needs_the_machine)
+        elif (case := self._next_case()) is not None:
+            self._last_seed = case.seed
+            self._start(case, PlannedRun(case.options(self._space), case.plan(self._space)), work)
+        else:
+            return False
+        self.progress.most_at_once = max(self.progress.most_at_once, len(clusters) + 1)
+        return True
 
     def _seconds_for_faults(self) -> float:
         """Return how long the faults of a run that starts now may last."""
@@ -223,19 +202,12 @@ class RealSearch:
 
     def _overhead(self) -> float:
         """Return the seconds that a run takes beyond its faults: as measured, once some have ended."""
-        beyond = [each.result.seconds - _fault_seconds(each.case) for each in self.progress.case_runs]
+        usual = [case_run for case_run in self.progress.case_runs if not case_run.result.is_follow_up]
+        beyond = [case_run.result.seconds - _fault_seconds(case_run.case) for case_run in usual]
         guess = START_SECONDS + min(self._space.system.recovery, START_SECONDS)
         if not (beyond and self._keeps_time):
             return guess
         return median(beyond) if self._is_dense else max(guess, median(beyond))
-
-    def _longest_wait(self) -> float:
-        """Return the most seconds beyond its faults that a run has taken which recovered, and passed."""
-        passed = [each for each in self.progress.case_runs if each.result.verdict == "valid"]
-        waits = [
-            each.result.seconds - _fault_seconds(each.case) for each in passed if not each.plan.safety_only
-        ]
-        return max([self._overhead(), *waits])
 
     def warning_about_time(self) -> str:
         """Say that the search may take longer than its time, if one run can. That run is then finished."""
@@ -249,46 +221,50 @@ class RealSearch:
             "fault."
         )
 
-    def _is_over_time(self) -> bool:
-        progress = self.progress
-        if not self._keeps_time or progress.seconds < OVERTIME_FACTOR * (self._budget.seconds or 0):
-            return False
-        return bool(progress.case_runs) or not self.warning_about_time()
+    def _deadline(self, *, is_follow_up: bool) -> float:
+        """Return the seconds into the search at which a run is cut off."""
+        if not self._keeps_time or (self.warning_about_time() and not self.progress.case_runs):
+            return float("inf")
+        overtime = self._budget.overtime if is_follow_up and self._agenda.may_pass else 0.0
+        return OVERTIME_FACTOR * (self._budget.seconds or 0) + overtime
 
     def _cut_off(self) -> None:
-        """End the runs that still go on. One counts if it has a verdict, or seemed to be stuck."""
-        now, usual = self.progress.seconds, self._longest_wait() + self._space.system.recovery
-        for process in self._running:
+        """End the runs whose time is over. One counts if it has a verdict or an outage."""
+        late = [
+            process
+            for process, running in self._running.items()
+            if self.progress.seconds >= self._deadline(is_follow_up=running.planned.number > 0)
+        ]
+        for process in late:
             process.interrupt()
-        for process in list(self._running):
-            verdict, begun = with_what_was_recorded(process.wait(), process.store), self._running.pop(process)
-            is_late = now - begun.ended > _faults_due(begun, verdict) + usual
-            if verdict["valid"] in (True, False):
-                self._add(begun, verdict, process.store)
-            elif verdict.get("run") and is_late and not begun.plan.safety_only:
-                self._add(begun, {**verdict, "reason": CUT_OFF}, process.store)
+        for process in late:
+            verdict, running = (
+                with_what_was_recorded(process.wait(), process.store),
+                self._running.pop(process),
+            )
+            self.progress.seconds = monotonic() - self._began
+            if verdict["valid"] in (True, False) or "outage" in (verdict.get("context") or {}):
+                self._add(running, verdict, process.store)
             else:
                 self.progress.cut_off += 1
-        self._collect()
-
-    def _wants_more(self) -> bool:
-        started = len(self.progress.case_runs) + len(self._running)
-        if self._budget.runs is not None and started >= self._budget.runs:
-            return False
-        return not started or self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
 
     def _next_case(self) -> RealCase | None:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
         is_free = sum(
-            case_run.case.is_heavy and not _is_torn_down(process.store)
-            for process, case_run in self._running.items()
+            running.begun.case.is_heavy and not _is_torn_down(process.store)
+            for process, running in self._running.items()
         ) < max(1, cores() // 2)
         return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
 
-    def _start(self, case: RealCase, work: Path) -> None:
-        plan, folder = case.plan(self._space), work / str(case.seed)
-        self._last_seed = case.seed
-        options, system = case.options(self._space), self._space.system
+    def _start(
+        self, case: RealCase, planned: PlannedRun, work: Path, *, needs_the_machine: bool = False
+    ) -> None:
+        options, plan, system = planned.options, planned.plan, self._space.system
+        if self._follows_up and self._space.varies_load and case.load is None:
+            options = self._capacity.fitted(options, self._space.usual[case.workload].spec)
+        if self._follows_up and self._has_come_up():
+            plan = structs.replace(plan, known_to_start=True)
+        planned = replace(planned, options=options, plan=plan)
         result = RunResult(
             system=system.name,
             backend=options.on or "",
@@ -300,16 +276,21 @@ class RealSearch:
             revision=self._revision,
             command=tuple(run_words(options)),
             plan=to_json(plan),
+            is_follow_up=planned.number > 0,
         )
-        words = run_words(replace(options, plan=write_plan(folder / "plan.json", plan)))
         # The run may wait for a node before its faults, after each episode, and twice at its end.
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
         longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
         longest += self._space.usual[case.workload].spec.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())
-        self._running[Subcommand(words, folder, longest, self._main)] = CaseRun(
-            case, plan, result, monotonic() - self._began
-        )
+        process = planned.start(work / f"{case.seed}-{planned.number}", longest, self._main)
+        begun = CaseRun(case, plan, result, monotonic() - self._began)
+        self._running[process] = _Running(begun, planned, needs_the_machine)
+
+    def _has_come_up(self) -> bool:
+        """Return whether the cluster of any run so far has."""
+        has_run = any(case_run.result.verdict != FAILED for case_run in self.progress.case_runs)
+        return has_run or any(_is_at_work(process.store) for process in self._running)
 
     def _collect(self) -> None:
         self.progress.seconds = monotonic() - self._began
@@ -320,12 +301,15 @@ class RealSearch:
                 )
         self.progress.running = len(self._running)
 
-    def _add(self, begun: CaseRun, verdict: Mapping[str, Any], work: Path) -> None:
-        progress = self.progress
+    def _add(self, running: _Running, verdict: Mapping[str, Any], work: Path) -> None:
+        progress, begun = self.progress, running.begun
         if verdict.get("lacks") and self._may_leave_out and self._leave_out(verdict["lacks"], verdict["why"]):
             return
         self._raise_if_hopeless(verdict, work)
-        verdict = self._with_news_first(verdict)
+        verdict = (
+            progress.optional.take("A second look at a run", partial(self._with_news_first, verdict))
+            or verdict
+        )
         findings = fingerprints(self._space.system.name, verdict.get("violations") or ())
         result = begun.result.with_verdict(verdict, *(finding.id for finding in findings))
         coverage = verdict.get("coverage", {})
@@ -341,15 +325,44 @@ class RealSearch:
             occurrences=(verdict.get("context") or {}).get("faults", ()),
         )
         progress.case_runs.append(case_run)
-        if self._source.keeps(case_run):
+        if (self._follows_up and has_outage(result)) or self._source.keeps(case_run):
             case_run = progress.case_runs[-1] = self._keep(case_run, verdict, work)
         run = None
         if verdict.get("run"):
             run = case_run.run or Path(verdict["run"])
-        self._source.learn(case_run, verdict, run)
+        if self._follows_up:
+            case_run = progress.case_runs[-1] = self._take_up(case_run, running.planned, verdict)
+            progress.optional.take(
+                "The coverage of a run", partial(self._source.learn, case_run, verdict, run)
+            )
+        else:
+            self._source.learn(case_run, verdict, run)
         record_runs(self._store, [case_run.result])
         if not (verdict.get("error") and verdict.get("run")):  # a history that could not be checked stays
             shutil.rmtree(work, ignore_errors=True)
+
+    def _take_up(self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any]) -> CaseRun:
+        """Queue a follow-up if a run leaves a suspicion open. Return the run, with its `settle`."""
+        case, result = case_run.case, case_run.result
+        suspicion = self.progress.tally.suspicions.get(case.seed)
+        if suspicion is None or suspicion.state != "open":
+            return case_run
+        usual = self._space.usual[case.workload].spec
+        following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
+        is_busy = "busy" in (verdict.get("context") or {}) and not planned.plan.safety_only
+        if is_busy:
+            self._capacity.back_off(len(self._running) + 1, planned.options, usual)
+        seconds = (
+            _fault_seconds(case)
+            + following.plan.duration
+            - case.plan(self._space).duration
+            + self._overhead()
+        )
+        self._agenda.add(FollowUp(case, following, seconds, needs_the_machine=is_busy))
+        if case_run.run is None:
+            return case_run
+        write_plan(case_run.run / PLAN_FILE, following.plan)
+        return replace(case_run, result=structs.replace(result, settle=tuple(run_words(following.options))))
 
     def _leave_out(self, lacks: Sequence[str], why: str) -> bool:
         """Go on without the faults that need what a host lacks. Return whether that can help."""
@@ -377,8 +390,9 @@ class RealSearch:
 
     def _raise_if_hopeless(self, verdict: Mapping[str, Any], work: Path) -> None:
         progress = self.progress
+        has_decided = any(each.result.verdict in ("valid", "invalid") for each in progress.case_runs)
         # After a run has worked, a usage error is a slow start or the like.
-        if verdict.get("error") == "usage" and len(progress.undecided) == len(progress.case_runs):
+        if verdict.get("error") == "usage" and not has_decided:
             raise UsageError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
         if verdict.get("error") == "undecided" and not progress.case_runs:  # the first cluster never served
             raise UndecidedError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
@@ -416,17 +430,11 @@ def _fault_seconds(case: RealCase) -> float:
     return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)
 
 
-def _faults_due(begun: CaseRun, verdict: Mapping[str, Any]) -> float:
-    """Return the seconds into a run at which the faults that it had begun should have ended.
-
-    Each episode waits for the recovery from the one before, so a healthy run may be far behind its plan.
-    """
-    planned = _fault_seconds(begun.case)
-    if any(episode.length == SKIPPED_OUTAGE for episode in begun.case.episodes):
-        return planned  # its own times include those that were skipped
-    lasts = {fault.id: fault.lasts for fault in begun.plan.faults}
-    struck = (verdict.get("context") or {}).get("faults", ())
-    return max([planned, *(each["began"] + lasts.get(each["id"], 0.0) for each in struck)])
+def _is_at_work(store: Path) -> bool:
+    """Return whether the clients of the one run of a store have begun."""
+    with suppress(OSError):  # a run that fails to start removes its folder
+        return any(history.stat().st_size for history in store.glob("*/latest/history.jsonl"))
+    return False
 
 
 def _is_torn_down(store: Path) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import combinations
+from math import ceil
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
@@ -19,18 +20,25 @@ from ...faults.base import not_promised
 from ...spec.members import read_members
 from ...store.run_journals import share_under_faults
 from .coverage import ERROR, LOG_LINE, assertions_in
+from .follow_up import settling_command
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from splitbrain.systems.contract import Member
 
-    from .search import CaseRun, Progress
+    from ...conclusion.suspicions import Suspicion
+    from .progress import CaseRun, Progress
     from .space import RealSpace
 
+USEFUL_RUNS = 30
+"""With about so many runs, a search of a server has had each kind of case several times."""
 
-def verdict_of(space: RealSpace, progress: Progress, seed: int) -> dict[str, Any]:
-    """Return the verdict of a search."""
+
+def verdict_of(
+    space: RealSpace, progress: Progress, seed: int, is_known: Callable[[str], bool] = lambda _: False
+) -> dict[str, Any]:
+    """Return the verdict of a search. The findings for which `is_known` holds come last."""
     undecided, kept = (
         progress.undecided,
         {case_run.case.seed: case_run.run for case_run in progress.case_runs},
@@ -49,7 +57,12 @@ def verdict_of(space: RealSpace, progress: Progress, seed: int) -> dict[str, Any
         "jobs": progress.most_at_once,
         "cut_off": progress.cut_off,
         "valid_run": next((str(each.run) for each in _valid(progress) if each.run), None),
-        "violations": [_violation(name, case_runs) for name, case_runs in progress.findings.items()],
+        "violations": [
+            {**_violation(name, progress.findings[name]), "known": is_known(name)}
+            for name in sorted(progress.findings, key=is_known)
+        ],
+        "suspicions": [_suspicion(each, progress) for each in progress.tally.suspicions.values()],
+        "remarks": [*filter(None, [progress.stuck]), *progress.optional.remarks],
         "undecided": {
             "runs": len(undecided),
             "seeds": [
@@ -85,11 +98,35 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
     return conclude(
         tally,
-        passed=f"No violation in {runs} of {space.system.name}{unknown}.",
+        passed=f"No violation in {runs} of {space.system.name}{unknown}.{_if_short(progress)}",
         violated=f"{len(tally.findings)} of {runs} of {space.system.name} had a violation.",
         bugs=space.fixed.bugs,
         doubts=doubts,
     )
+
+
+def _if_short(progress: Progress) -> str:
+    """Say how long a useful search would take, if this one had only a handful of runs."""
+    passed = len(_valid(progress))
+    if not 0 < passed < USEFUL_RUNS / 2 or not progress.seconds:
+        return ""
+    minutes = ceil(USEFUL_RUNS * progress.seconds / passed / 60)
+    return (
+        f" That is a short search. For {USEFUL_RUNS} runs on this machine, pass --time-limit {60 * minutes}."
+    )
+
+
+def _suspicion(suspicion: Suspicion, progress: Progress) -> dict[str, Any]:
+    latest = suspicion.latest
+    folder = next(case_run.run for case_run in progress.case_runs if case_run.result is latest)
+    return {
+        "seed": latest.seed,
+        "state": suspicion.state,
+        "reason": latest.reason,
+        "follow_ups": len(suspicion.follow_ups),
+        "run": str(folder) if folder else None,
+        "settle": settling_command(latest, folder) if folder and suspicion.state == "open" else None,
+    }
 
 
 def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:

@@ -9,7 +9,7 @@ The usual verdicts of `splitbrain run` with Patroni 3.0.2:
 """
 
 # mypy infers the types of these attributes from the parent's values.
-# mypy: disable-error-code="assignment"
+# mypy: disable-error-code="assignment, dict-item"
 
 import json
 from typing import Any
@@ -23,6 +23,8 @@ from splitbrain.systems.topology import Up
 from .postgresql import PostgreSQL
 
 REST_PORT = 8008
+TTL_SECONDS = 20
+"""How long the key of a dead leader lasts. Patroni 3.2.2 and later take no shorter time."""
 
 
 class Patroni(PostgreSQL):
@@ -36,7 +38,7 @@ class Patroni(PostgreSQL):
     settings = {"synchronous": False, "isolation": "serializable", "expect": "serializable"}
     tolerates = ("partition", "kill", "pause", "power-cut")
     startup = 180.0
-    recovery = 15.0
+    recovery = TTL_SECONDS + 15.0
     defaults = {"faults": ("partition",), "rate": 50, "operation_timeout": 3}
 
     @staticmethod
@@ -46,7 +48,7 @@ class Patroni(PostgreSQL):
     def files(self, node: ServerNode) -> dict[str, str]:
         stores = [f"{each.address}:{each.port}" for each in node.cluster if each.role == "etcd"]
         shared = {
-            "ttl": 6, "loop_wait": 1, "retry_timeout": 2,
+            "ttl": TTL_SECONDS, "loop_wait": 1, "retry_timeout": 3,
             "synchronous_mode": self.settings["synchronous"],
             "synchronous_mode_strict": self.settings["synchronous"],
             "postgresql": {"use_pg_rewind": True, "remove_data_directory_on_rewind_failure": True},

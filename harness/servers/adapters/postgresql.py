@@ -28,7 +28,7 @@ from typing import Any, ClassVar, TypeAlias
 
 import psycopg
 
-from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_rows
+from splitbrain.servers import Aborted, ServerNode, ServerRole, Servers, maintenance, sql_rows
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
@@ -45,7 +45,7 @@ CONFLICTS = (psycopg.errors.SerializationFailure, psycopg.errors.DeadlockDetecte
 class PostgreSQL(Servers):
     """One PostgreSQL server, whose transactions run at the level `isolation` and are checked for `expect`."""
 
-    nodes = 1
+    nodes = {"server": ServerRole(stop_signal="SIGINT")}  # after SIGTERM it waits for its clients to leave
     port = 5432
     user = "postgres"
     path = ("$PATH", "/usr/lib/postgresql/*/bin")

@@ -1,0 +1,55 @@
+"""No outage is forgotten: runs don't pass while a suspicion is open.
+
+A single run has to excuse an outage that it can't prove. Each such run is a *suspicion*, whatever the excuse
+was. Only a *follow-up* settles it, which repeats its case with enough time for a proof
+(`search/real/follow_up.py`). Other runs that pass say nothing about it, however many there are.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
+
+from ..compat.verdicts import old_causes
+from ..store.run_journals import FAILED
+from ..verdict import Cause
+
+if TYPE_CHECKING:
+    from ..store.run_journals import RunResult
+
+OUTAGE_CAUSES = frozenset({Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE, Cause.NEVER_CAME_UP})
+OUTAGE_KINDS = frozenset({"LIVE", "UNREADABLE", "UNWRITABLE", "UNHEALTHY", "IDLE"})
+
+
+def has_outage(run: RunResult) -> bool:
+    """Return whether a node or the system did not serve in a run, and that was not proved."""
+    return run.verdict in ("unknown", FAILED) and not OUTAGE_CAUSES.isdisjoint(
+        run.causes or old_causes(run.reason)
+    )
+
+
+@dataclass
+class Suspicion:
+    """A run with an outage, and its follow-ups so far."""
+
+    run: RunResult
+    follow_ups: list[RunResult] = field(default_factory=list)
+
+    @property
+    def state(self) -> Literal["violation", "cleared", "open"]:
+        """What has become of it."""
+        if any(OUTAGE_KINDS.intersection(follow_up.kinds) for follow_up in self.follow_ups):
+            return "violation"
+        return "cleared" if any(map(self._is_cleared_by, self.follow_ups)) else "open"
+
+    @property
+    def latest(self) -> RunResult:
+        """The last run that showed the outage."""
+        return next(filter(has_outage, reversed(self.follow_ups)), self.run)
+
+    def _is_cleared_by(self, follow_up: RunResult) -> bool:
+        """A follow-up may be undecided as the run itself was, for example by a trigger that never fires."""
+        if follow_up.verdict != "unknown":
+            return follow_up.verdict == "valid"
+        shared = set() if Cause.INTERRUPTED in self.run.causes else set(self.run.causes)
+        return not has_outage(follow_up) and set(follow_up.causes) <= {*shared, Cause.NOT_DECIDED}

@@ -1,0 +1,50 @@
+"""What another run has shown about the outage of this one. It is stored, so that `check` judges alike."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Literal
+
+from msgspec import Struct
+
+from ..support.typed_json import from_json, to_json
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from ..store.directory import RunDirectory
+
+FILE = "second-run.json"
+ONLY_SLOW = "Some operations timed out, but clients that waited for longer were served."
+
+
+class SecondRun(Struct, frozen=True, kw_only=True):
+    """The contents of `second-run.json`."""
+
+    version: Literal[1] = 1
+    served_beside: bool = False
+    """Whether a real run without faults served on the same machine meanwhile."""
+    only_slow: tuple[str, ...] = ()
+    """The checks that passed when a simulated run was repeated with patient clients."""
+
+    def keep(self, directory: RunDirectory) -> None:
+        """Store it with the run that it is about."""
+        directory.write(FILE, to_json(self))
+
+
+def second_run_of(directory: RunDirectory) -> SecondRun:
+    """Return what is stored with a run. Most have nothing."""
+    path = directory.path / FILE
+    return from_json(SecondRun, directory.read(FILE), str(path)) if path.exists() else SecondRun()
+
+
+def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[str]) -> list[CheckResult]:
+    """Let the checks pass that failed only because clients gave up too soon."""
+    return [
+        replace(check, valid=True, reason=ONLY_SLOW, violations=(), certificate=None)
+        if check.checker in only_slow
+        else check
+        for check in checks
+    ]

@@ -1,0 +1,66 @@
+"""Decides when a search takes up its suspicions, so that most of its time still goes to new cases."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from .cases import RealCase
+    from .follow_up import PlannedRun
+    from .progress import Progress
+
+SHARE_WHILE_IT_MAY_PASS, SHARE_OTHERWISE = 0.35, 0.2
+"""The share of a search's time that follow-ups may take, while there is time for new cases."""
+
+
+class FollowUp(NamedTuple):
+    """A run that is due for a case, and about how many seconds it will take."""
+
+    case: RealCase
+    planned: PlannedRun
+    seconds: float
+    needs_the_machine: bool
+    """Whether no other cluster may run meanwhile, because the machine was busy."""
+
+
+class Agenda:
+    """The follow-ups that wait for their turn."""
+
+    def __init__(self, progress: Progress) -> None:
+        self._progress = progress
+        self._waiting: list[FollowUp] = []
+        self._spent = 0.0
+        self._has_given_up = False
+
+    def add(self, follow_up: FollowUp) -> None:
+        """Queue a follow-up. One suspicion is taken to its end before the next."""
+        if follow_up.planned.is_worth_running:
+            self._waiting.append(follow_up)
+            self._waiting.sort(key=lambda waiting: -waiting.planned.number)
+        else:
+            self._has_given_up = True
+
+    @property
+    def may_pass(self) -> bool:
+        """Whether the search can still be valid. Otherwise a follow-up can only add a finding."""
+        return not (self._has_given_up or self._progress.findings)
+
+    def due(self, seconds_left: float, *, has_new_cases: bool) -> FollowUp | None:
+        """Return the follow-up that should be the next run, if any."""
+        first = next((waiting for waiting in self._waiting if waiting.seconds <= seconds_left), None)
+        if first is None:
+            return None
+        on_new_cases = sum(
+            run.result.seconds for run in self._progress.case_runs if not run.result.is_follow_up
+        )
+        if not self.may_pass:
+            spent = self._spent + first.seconds
+            return first if spent <= SHARE_OTHERWISE * (spent + on_new_cases) else None
+        is_urgent = not has_new_cases or seconds_left < 2 * first.seconds or first.planned.has_control
+        is_affordable = self._spent <= SHARE_WHILE_IT_MAY_PASS * (self._spent + on_new_cases)
+        return first if is_urgent or is_affordable else None
+
+    def begin(self, follow_up: FollowUp) -> None:
+        """Take note that a follow-up is being run."""
+        self._waiting.remove(follow_up)
+        self._spent += follow_up.seconds

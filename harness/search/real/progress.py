@@ -1,0 +1,91 @@
+"""The state of a search on real processes: its runs so far, and what they showed."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from ...conclusion.tally import Tally, Undecided
+from ...support.internal_errors import OptionalSteps
+from .points import Points
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
+    from ...faults.plan import Plan
+    from ...findings.fingerprint import Fingerprint
+    from ...store.run_journals import RunResult
+    from .cases import RealCase
+    from .coverage import Feature
+
+
+@dataclass(frozen=True)
+class CaseRun:
+    """A case that was run. `result` is its line in the store's journal, and `run` its directory, if kept."""
+
+    case: RealCase
+    plan: Plan
+    result: RunResult
+    ended: float
+    """Seconds into the search at which the run ended. While it goes on, those at which it began."""
+    finding: Fingerprint | None = None
+    run: Path | None = None
+    leader_changes: int = 0
+    occurrences: Sequence[Mapping[str, Any]] = ()
+    """The faults that struck, as in the `context` of its verdict."""
+    other_findings: Sequence[Fingerprint] = ()
+    hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    not_tested: Mapping[str, Any] = field(default_factory=dict)
+    """Both as in the `coverage` of its verdict."""
+
+    @property
+    def findings(self) -> list[Fingerprint]:
+        """A finding for each distinct violation, that of its headline first."""
+        if self.finding is None:
+            return []
+        return [self.finding, *self.other_findings]
+
+
+@dataclass
+class Progress:
+    """The state of a search. `seen` counts the runs that showed each feature."""
+
+    case_runs: list[CaseRun] = field(default_factory=list)
+    seen: Counter[Feature] = field(default_factory=Counter)
+    points: Points = field(default_factory=Points)
+    last_new: int = 0
+    """The number of the last run that showed something new."""
+    running: int = 0
+    most_at_once: int = 0
+    seconds: float = 0.0
+    interrupted: bool = False
+    cut_off: int = 0
+    """The runs that don't count, because the time ran out before they had ended."""
+    left_out: dict[str, str] = field(default_factory=dict)
+    """The default faults that a host can't have, each with the reason."""
+    optional: OptionalSteps = field(default_factory=OptionalSteps)
+    stuck: str = ""
+    """The error that ended the search early, if one did."""
+
+    @property
+    def findings(self) -> dict[str, list[CaseRun]]:
+        """The failed runs, by the id of their finding."""
+        found: dict[str, list[CaseRun]] = {}
+        for case_run in self.case_runs:
+            for finding in case_run.findings:
+                found.setdefault(finding.id, []).append(case_run)
+        return found
+
+    @property
+    def tally(self) -> Tally:
+        """The sums over the runs so far."""
+        tally = Tally.of((case_run.result for case_run in self.case_runs), interrupted=self.interrupted)
+        tally.stuck = self.stuck
+        return tally
+
+    @property
+    def undecided(self) -> dict[int, Undecided]:
+        """The reason of each run that decided nothing, by seed."""
+        return self.tally.undecided

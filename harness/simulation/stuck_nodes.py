@@ -1,0 +1,81 @@
+"""Lets the recovery of a simulated run go on while a node seems stuck, as that of a real run does.
+
+Waiting for every node after every run would slow a search down. So a run waits only for a node whose last
+operations of some kind have failed, one of them while no node was down or cut off, and others went on.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import cycle, islice, pairwise
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.histories import build_history
+
+from ..judging.rules.attempts import FOREVER
+from ..judging.rules.service import has_lasted
+from ..judging.rules.thresholds import MIN_REFUSALS, simulated_patience
+from ..judging.simulated_nodes import attempts_by_home, last_refusals
+from ..spec.reach import Reach
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+
+MAX_PATIENCES = 8
+"""In a stretch of mostly reads, a node takes several times the patience to get a few writes."""
+
+
+class StuckNodes:
+    """Watches `lines`, the growing history of a run."""
+
+    def __init__(self, case: RunSpec, resolved: Resolved, lines: Sequence[Mapping[str, Any]]) -> None:
+        self._lines, self._homes = lines, list(islice(cycle(resolved.served(case)), case.concurrency))
+        self._patience = simulated_patience(resolved.system.recovery)
+        self._next_look = 0
+        # Right after the faults, a few failures mean nothing.
+        self._least_failures = 1 if case.plan.recovery >= resolved.system.recovery else MIN_REFUSALS
+        # A script has no more operations to send, and a run with the first mix has to repeat exactly.
+        may_wait = case.operations is None and case.mix and case.mix.is_wide and len(set(self._homes)) > 1
+        self.longest_wait = MAX_PATIENCES * self._patience if may_wait else 0
+
+    def is_undecided(self, now: int, changes: Sequence[tuple[Any, ...]]) -> bool:
+        """Return whether to go on. `changes` are the fields of each `Reach` so far."""
+        if now < self._next_look:
+            return True
+        if not (self.longest_wait and self._ends_in_failures()):
+            return False
+        reaches = [Reach(*change) for change in changes]
+        disrupted = [
+            (reach.time, following.time)
+            for reach, following in pairwise([*reaches, Reach(FOREVER, (), ())])
+            if reach.silent or not set(reach.impaired) <= set(reach.strained)
+        ]
+        attempts = attempts_by_home(build_history(self._lines), self._homes)
+        for refusals in last_refusals(attempts, FOREVER):
+            ended = [attempt for attempt in refusals if attempt.ended < FOREVER]
+            unexplained = [
+                each
+                for each in ended
+                if all(each.ended < start or end <= each.invoked for start, end in disrupted)
+            ]
+            if (
+                len(ended) >= self._least_failures
+                and unexplained
+                and attempts.all.first_served(unexplained[0].ended)
+            ):
+                if has_lasted(ended, self._patience, reaches[-1].time):
+                    return False
+                self._next_look = now + self._patience // 2
+        return now < self._next_look
+
+    def _ends_in_failures(self) -> bool:
+        """Most runs end here, without the cost of reading their history."""
+        in_a_row: Counter[tuple[str, str]] = Counter()
+        for line in self._lines:
+            if line["type"] != "invoke" and isinstance(line["process"], int):
+                place = self._homes[line["process"] % len(self._homes)], line["f"]
+                in_a_row[place] = 0 if line["type"] == "ok" else in_a_row[place] + 1
+        return any(failures >= self._least_failures for failures in in_a_row.values())

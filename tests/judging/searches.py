@@ -1,0 +1,186 @@
+"""Whole searches of modelled clusters (`model.py`), on a virtual clock: the oracle of searches.
+
+The loop, its cases, its follow-ups, the judge and the conclusion are the real ones. Only the process that
+would carry a run out is replaced.
+"""
+
+import json
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+from msgspec import structs
+
+from splitbrain.judging.outage_context import outage_context
+from splitbrain.judging.rules.judgement import judge_facts
+from splitbrain.judging.second_runs import second_run_of
+from splitbrain.runner.prepare import RunOptions
+from splitbrain.search.real import follow_up, search
+from splitbrain.search.real.space import open_space
+from splitbrain.search.real.verdict import verdict_of
+from splitbrain.support.subcommand import Subcommand
+from splitbrain.systems.contract import SECOND
+from splitbrain.verdict import Gate, conclude
+
+from .model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Run
+
+FAULTS = ("kill", "pause")
+TWO_MINUTES = search.Budget(120, jobs=1)
+ADAPTER = f"""
+from splitbrain.servers import Servers
+
+class Modelled(Servers):
+    port, recovery, startup, tolerates, workloads = 7000, {RECOVERY}, {STARTUP}, {FAULTS}, ("read-write",)
+
+    def start(self, node): return ["true"]
+    def connect(self, node, timeout): pass
+    def read(self, db, key): pass
+    def write(self, db, key, value): pass
+"""
+
+
+@dataclass(frozen=True)
+class World:
+    """A system, the machine on which it is searched, and the search's budget."""
+
+    symptom: str | None = None
+    """None for the correct twin."""
+    trigger: str = "kill"
+    """The kind of fault after which, or under which, the symptom shows."""
+    gateways: int = 3
+    layout: str = "equals"
+    is_busy: bool = False
+    """Whether the machine is measured to be starved, although clusters can serve on it."""
+    overload: tuple[int, int] = (0, 0)
+    """The seconds of the search between which it is so starved that all operations time out."""
+    budget: search.Budget = TWO_MINUTES
+    seed: int = 0
+
+
+class CutOffError(Exception):
+    pass
+
+
+class TimedRun(Run):
+    """The run of a plan, which `began` some seconds into a search. Its faults come one after another."""
+
+    def __init__(self, world, plan, began, seconds=float("inf")):
+        faults = tuple(
+            (each["fault"], "api1", max(1, round(each["for"] * SECOND / TICK))) for each in plan["faults"]
+        )
+        kinds = [kind for kind, *_ in faults]
+        defect = None
+        if world.symptom and world.trigger in kinds:
+            defect = Defect("api1", world.symptom, after=kinds.index(world.trigger))
+        super().__init__(
+            Cluster(world.gateways, world.layout, faults=faults, defect=defect, seed=plan["seed"])
+        )
+        self.world, self.plan, self.began, self.seconds = world, plan, began, seconds
+        self.is_injecting, self.is_cut_off, self.silent_ticks = False, True, 0
+        self.record(starved="no core" if world.is_busy else "")
+        with suppress(CutOffError):
+            while not faults:
+                self.tick()
+            self.take_steps()
+            self.is_cut_off = False
+
+    def is_overloaded(self):
+        start, end = self.world.overload
+        if is_overloaded := start <= self.began + self.now / SECOND < end:
+            self.record(starved="no core")
+        return is_overloaded
+
+    def tick(self, **how):
+        if self.now > self.seconds * SECOND and not self.is_injecting:  # an interrupted run ends its faults
+            raise CutOffError
+        self.silent_ticks += self.has_shown and not self.is_injecting
+        super().tick(**how)
+
+    def inject(self, number, *fault):
+        self.is_injecting = True
+        super().inject(number, *fault)
+        self.faults[-1] = structs.replace(self.faults[-1], id=self.plan["faults"][number]["id"])
+        self.is_injecting = False
+
+    @property
+    def had_outage(self):
+        """Whether the defect has kept clients waiting for longer than the system claims."""
+        has_lasted = self.world.symptom in NEEDED or self.silent_ticks * TICK > (RECOVERY + 1) * SECOND
+        return self.has_shown and has_lasted
+
+    def judged(self, folder, *, has_served_beside=False):
+        facts = replace(self.facts(), has_served_beside=has_served_beside)
+        judgement = judge_facts(facts, interrupted=self.is_cut_off)
+        return conclude(
+            judgement.checks,
+            gates=[*judgement.gates, Gate("ran-to-its-end", not self.is_cut_off)],
+            context=outage_context(judgement, interrupted=self.is_cut_off),
+            run=str(folder),
+        )
+
+
+class Machine:
+    """Has the clock, and stands in for the methods of `Subcommand`."""
+
+    def __init__(self, world):
+        self.world, self.now, self.runs = world, 0.0, {}
+
+    def sleep(self, _seconds):
+        self.now += 0.5
+
+    def start(self, process, _words, store, *_):
+        plan = json.loads((store / "plan.json").read_text())
+        process.store = store
+        # A control lasts until it is interrupted.
+        process.run = TimedRun(self.world, plan, self.now, float("inf") if plan["faults"] else 0)
+
+    def has_ended(self, run):
+        return not run.is_cut_off and self.now >= run.began + run.now / SECOND
+
+    def verdict(self, process):
+        run, folder = process.run, process.store / "modelled" / "run"
+        if not self.has_ended(run):
+            run = TimedRun(self.world, run.plan, run.began, self.now - run.began)
+        folder.mkdir(parents=True)
+        self.runs[folder] = run
+        return run.judged(folder).to_json()
+
+    def judge_again(self, directory):
+        has_served_beside = second_run_of(directory).served_beside
+        return self.runs[directory.path].judged(directory.path, has_served_beside=has_served_beside)
+
+    def install(self, patch):
+        patch.setattr(search, "monotonic", lambda: self.now)
+        patch.setattr(search, "sleep", self.sleep)
+        patch.setattr(follow_up, "judge_and_keep", self.judge_again)
+        methods = {
+            "__init__": lambda process, *arguments: self.start(process, *arguments),  # noqa: PLW0108  to be bound
+            "interrupt": lambda _process: None,
+            "poll": lambda process: process.wait() if self.has_ended(process.run) else None,
+            "wait": lambda process: process.stopped_verdict(),
+            "stopped_verdict": lambda process: self.verdict(process),  # noqa: PLW0108  as above
+        }
+        for name, method in methods.items():
+            patch.setattr(Subcommand, name, method)
+
+
+def modelled_space(folder):
+    (folder / "modelled.py").write_text(ADAPTER)
+    return open_space(RunOptions(f"{folder}/modelled.py:Modelled", "local", faults=FAULTS))
+
+
+def searched(space, world, *, keep_going=False):
+    """Return the verdict of a search, its progress, and whether the defect caused an outage in any run."""
+    machine = Machine(world)
+    with TemporaryDirectory() as store, pytest.MonkeyPatch.context() as patch:
+        machine.install(patch)
+        progress = search.RealSearch(space, Path(store), world.budget, world.seed).run(
+            lambda now: bool(now.findings) and not keep_going
+        )
+    return (
+        verdict_of(space, progress, world.seed),
+        progress,
+        any(run.had_outage for run in machine.runs.values()),
+    )

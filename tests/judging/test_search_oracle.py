@@ -1,0 +1,119 @@
+"""Searches against a model that knows the truth: none passes with an outage, and none convicts a twin."""
+
+from dataclasses import replace
+
+import hypothesis
+import pytest
+from hypothesis import event, given, settings
+from hypothesis import strategies as st
+
+from splitbrain.report.real_search import render_search
+from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.search import Budget
+
+from .model import NEEDED
+from .searches import FAULTS, World, modelled_space, searched
+
+SEARCHES = 8
+
+
+@pytest.fixture(scope="module")
+def space(tmp_path_factory):
+    return modelled_space(tmp_path_factory.mktemp("modelled"))
+
+
+@st.composite
+def worlds(draw):
+    symptom = draw(st.sampled_from(["hangs", "refuses", *NEEDED]))
+    overloaded_from, jobs = draw(st.integers(0, 100)), draw(st.integers(1, 2))
+    return World(
+        symptom,
+        trigger=draw(st.sampled_from(FAULTS)),
+        gateways=3 if symptom in NEEDED else draw(st.sampled_from([1, 3])),
+        layout=draw(st.sampled_from(["equals", "standby"])),
+        is_busy=draw(st.booleans()),
+        overload=(overloaded_from, overloaded_from + draw(st.sampled_from([0, 0, 8, 30, 1000]))),
+        budget=draw(
+            st.builds(Budget, seconds=st.integers(10, 150), jobs=st.just(jobs))
+            | st.builds(Budget, runs=st.integers(1, 5), jobs=st.just(jobs))
+        ),
+        seed=draw(st.integers(0, 2**16)),
+    )
+
+
+def check_some(space, seed):
+    @hypothesis.seed(seed)
+    @settings(max_examples=SEARCHES, phases=[hypothesis.Phase.generate])  # shrinking would take many minutes
+    @given(worlds())
+    def check(world):
+        broken, _, had_outage = searched(space, world)
+        twin, _, _ = searched(space, replace(world, symptom=None))
+        event(f"outage: {had_outage}, broken: {broken['valid']}, twin: {twin['valid']}")
+        assert broken["remarks"] == twin["remarks"] == []
+        assert not (had_outage and broken["valid"] is True), broken["reason"]
+        assert twin["valid"] is not False, twin["violations"]
+        if world.overload[0] == world.overload[1]:
+            assert twin["suspicions"] == []  # or UNKNOWN for everything would pass this test
+
+    check()
+
+
+@pytest.mark.slow
+@pytest.mark.every_push
+def test_no_search_passes_with_an_outage_in_its_record_and_none_convicts_a_twin(space):
+    check_some(space, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(seconds=120)
+def test_new_worlds_get_their_verdict(space, seeds):
+    for seed in seeds:
+        check_some(space, seed)
+
+
+def ends(verdict):
+    return verdict["valid"], [(each["state"], each["follow_ups"]) for each in verdict["suspicions"]]
+
+
+def test_an_outage_under_a_short_fault_is_proved_under_a_longer_one(space):
+    assert ends(searched(space, World(NEEDED[0], budget=Budget(300, jobs=1)))[0]) == (
+        False,
+        [("violation", 1)],
+    )
+
+
+def test_an_outage_on_a_busy_machine_is_proved_beside_a_run_without_faults(space):
+    assert ends(searched(space, World("hangs", gateways=1, is_busy=True))[0]) == (False, [("violation", 2)])
+
+
+def test_an_outage_that_the_machine_caused_is_cleared_and_the_pass_tells_of_it(space):
+    verdict, _, _ = searched(space, World(overload=(6, 26), budget=Budget(runs=2, jobs=1)))
+    assert ends(verdict) == (True, [("cleared", 1)])
+    assert "1 run had an outage that did not come back" in render_search(verdict)
+    assert "That is a short search. For 30 runs" in verdict["reason"]
+
+
+def test_a_search_that_ends_with_a_suspicion_says_how_to_settle_it(space):
+    verdict, _, _ = searched(space, World("hangs", gateways=1, is_busy=True, budget=Budget(runs=1, jobs=1)))
+    assert ends(verdict) == ("unknown", [("open", 0)])
+    assert "settle: splitbrain run " in render_search(verdict)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("world", [World(NEEDED[0]), World(overload=(0, 1000))])
+def test_a_search_with_many_outages_spends_most_of_its_time_on_new_cases(space, world):
+    _, progress, _ = searched(space, replace(world, budget=Budget(400, jobs=1)), keep_going=True)
+    assert 0 < sum(run.result.seconds for run in progress.case_runs if run.result.is_follow_up) < 200
+
+
+@pytest.mark.parametrize(("method", "runs"), [("learn", 3), ("next_case", 1)])
+def test_an_error_of_ours_does_not_cost_a_search_its_findings(space, monkeypatch, method, runs):
+    working = getattr(RandomCases, method)
+
+    def broken(source, *arguments, **options):
+        return [][0] if source._progress.case_runs else working(source, *arguments, **options)  # noqa: PLE0643  the bug
+
+    monkeypatch.setattr(RandomCases, method, broken)
+    verdict, _, _ = searched(space, World("segfaults", budget=Budget(runs=3, jobs=1)), keep_going=True)
+    assert (verdict["valid"], verdict["runs"]) == (False, runs)
+    assert "IndexError" in render_search(verdict)

@@ -1,0 +1,48 @@
+"""Systems that get slow, or whose nodes stop serving, after two seconds."""
+
+from splitbrain.systems import KeyValueMachine, Node, Role, System
+from splitbrain.systems.quorum_kv import QuorumKv
+from splitbrain.systems.quorum_kv.replica import Replica
+
+
+class Tiring(Node):
+    def setup(self):
+        self.machine, self.replies, self.lag = KeyValueMachine(), [], 0.001
+
+    def started(self):
+        self.timer("tired", delay=2.0)
+
+    def when_tired(self):
+        self.lag = self.settings["lag"]
+
+    def serve_any(self, request, operation):
+        self.timer("due", len(self.replies), delay=self.lag)
+        self.replies.append((request, self.machine.apply(operation)))
+
+    def when_due(self, number):
+        self.reply(*self.replies[number])
+
+
+class Lagging(System):
+    name, summary = "lagging", "a store whose answers come to take `lag` seconds"
+    recovery, settings = 1.0, {"lag": 0.4}
+    roles = {"store": Role(Tiring, 1, fixed=True)}
+
+
+class Sulking(Replica):
+    is_stuck = False
+
+    def started(self):
+        self.timer("stuck", delay=2.0)
+
+    def when_stuck(self):
+        self.is_stuck = self.name == "n3"
+
+    def ask_all(self, *arguments, **fields):
+        if not self.is_stuck:
+            super().ask_all(*arguments, **fields)
+
+
+class OneStuck(QuorumKv):
+    name, bugs, variations = "one-stuck", (), {}
+    roles = {"replica": Role(Sulking, 3)}

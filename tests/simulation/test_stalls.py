@@ -1,0 +1,43 @@
+"""A simulated run blames a node that is stuck, and none that is only slower than its clients' timeout."""
+
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from splitbrain.judging import judge
+from splitbrain.report.verdict import render_verdict
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.simulation.stored_run import keep_case
+
+STALLING = Path(__file__).with_name("stalling.py")
+
+
+def prepared(system, **options):
+    return prepare(
+        RunOptions(f"{STALLING}:{system}", "sim", faults=(), time_limit=6, rate=30, seed=1, **options)
+    )
+
+
+@pytest.mark.parametrize(("lag", "kinds"), [(0.4, ()), (60.0, ("LIVE",))])
+def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path):
+    run = prepared("Lagging", settings=(f"lag={lag}",), operation_timeout=0.25)
+    assert assess(run.resolved, simulate(run.spec, run.resolved)).kinds == kinds
+    _, directory = keep_case(run.spec, tmp_path, datetime.now(UTC))
+    assert tuple(violation.kind for violation in judge.judge(directory).violations) == kinds
+
+
+def test_a_run_waits_for_a_single_stuck_node_and_names_it():
+    run = prepared("OneStuck")
+    (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations
+    assert violation.summary.startswith("n3 did not recover, unlike other nodes: no write")
+
+
+@pytest.mark.parametrize("step", ["measure_sensitivity", "exposure", "remarks_on_events"])
+def test_an_error_in_what_only_informs_changes_no_verdict(step, tmp_path, monkeypatch):
+    monkeypatch.setattr(judge, step, lambda *_: 1 / 0)
+    verdict, _ = keep_case(prepared("Lagging", settings=("lag=0.05",)).spec, tmp_path, datetime.now(UTC))
+    assert verdict.valid is True
+    assert "ZeroDivisionError" in render_verdict(verdict.to_json())
