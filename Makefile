@@ -32,7 +32,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
-	@echo "make demo-ssh as root: make three SSH hosts of this machine, test four systems on them, and remove them"
+	@echo "make demo-ssh as root: make three bare SSH hosts of this machine, test five systems on them, and remove them"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
 	@echo "make test-all the slow ones too"
 	@echo "make test-push  what a push runs: the quick tests, those marked every_push, and a sample of the slow ones"

@@ -82,6 +82,7 @@ GATES = {
     "trace-repeats": "the simulation produced the same trace in another process",
     "ran-to-its-end": "the run was not cut short",
     "seeded-bug-found": "the bug that was seeded was found",
+    "built-program-ran": "the nodes ran the program that the adapter built",
     "files-complete": "the run's files are complete and unchanged",
 }
 """The condition of each sanity check. All must hold for a run to be valid."""
@@ -125,6 +126,7 @@ GATE_CAUSES = {
     "triggers-fired": Cause.TESTED_TOO_LITTLE,
     "attempted-during-faults": Cause.TESTED_TOO_LITTLE,
     "seeded-bug-found": Cause.TESTED_TOO_LITTLE,
+    "built-program-ran": Cause.SET_UP,
     "faults-ended": Cause.HARNESS_ERROR,
     "harness-sound": Cause.HARNESS_ERROR,
     "trace-repeats": Cause.HARNESS_ERROR,

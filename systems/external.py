@@ -6,6 +6,8 @@ folder, so their driver has to set them up and clean up after them.
 
 from __future__ import annotations
 
+import os
+import sys
 from typing import TYPE_CHECKING
 
 from .contract import BaseNode
@@ -17,12 +19,23 @@ if TYPE_CHECKING:
 UPLOADED = "SPLITBRAIN_UPLOADED"
 """An environment variable of a node on a remote host: its program's own folder and the copy, as JSON."""
 
+BUNDLE = "SPLITBRAIN_BUNDLE"
+"""Another: the folder that has the uploaded files, each below its path on the controller."""
+
 OWN_SOCKETS = "own-sockets"
 """A node that opens TCP connections itself, which the network must then carry and faults must reach."""
 WHOLE_PROGRAM = "whole-program"
 """A node that is a Python program with its own modules and threads, and so depends on the hash seed."""
 OWN_PROCESS = "own-process"
 """A node that takes its steps in another process, whose state we can't inspect."""
+
+
+def uploaded(word: object) -> str:
+    """Return a word of a command, or the path of the uploaded copy if it names a file that has one."""
+    path, bundle, shipped = str(word), os.environ.get(BUNDLE), sys.modules.get("extensions")
+    if bundle and shipped is not None and hasattr(shipped, "ORIGIN"):
+        path = path.replace(shipped.__path__[0], shipped.ORIGIN)  # a class's `__file__` is in an archive
+    return bundle + path if bundle and path.startswith("/") and os.access(bundle + path, os.F_OK) else path
 
 
 class ExternalError(Exception):

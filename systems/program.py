@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from .contract import BaseNode, Body, Effect, Event, Json, Now, Received, Send, Started
 from .errors import TEMPORARILY_UNAVAILABLE
+from .external import uploaded
 from .program_protocol import Conversation, Message, ProgramError, is_client
 
 if TYPE_CHECKING:
@@ -62,7 +63,7 @@ class Program(BaseNode):
         from queue import SimpleQueue  # noqa: PLC0415  as in `spawn`
         from threading import Thread  # noqa: PLC0415  as in `spawn`
 
-        self._process = spawn(self.command, folder)
+        self._process = spawn([uploaded(word) for word in self.command], folder)
         assert self._process.stdout is not None
         self._output = self._process.stdout.fileno()
         self._partial = b""

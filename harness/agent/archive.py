@@ -32,7 +32,7 @@ from typing import TYPE_CHECKING
 from splitbrain import systems
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
 EXTENSIONS = "extensions"
 """The package of the archive that holds a user's own system."""
@@ -90,12 +90,10 @@ def build_archive(
     target: Path,
     extra: Path | None = None,
     siblings: Sequence[Path] = (),
-    uploads: Mapping[str, Path] | None = None,
 ) -> Path:
     """Write the archive to `target` and return it; `extra` is a user's file, or a package's folder.
 
-    `siblings` are the modules and packages that it imports from beside itself. `uploads` has further files,
-    by their names in the archive.
+    `siblings` are the modules and packages that it imports from beside itself.
 
     Raises:
         OSError: a file can't be read, or the target can't be written.
@@ -110,11 +108,10 @@ def build_archive(
             name = f"splitbrain/{package}/{path.relative_to(source).as_posix()}"
             contents[name] = path.read_bytes()
             if path.suffix == ".py":
-                contents[f"{name}c"] = _compiled(path, contents[name])
+                contents[f"{name}c"] = compiled_module(path, contents[name])
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
     for root in () if extra is None else (extra, *siblings):
         contents |= _user_files(root)
-    contents |= {name: file.read_bytes() for name, file in (uploads or {}).items()}
     with target.open("wb") as file:
         file.write(b"#!/usr/bin/env python3\n")
         with zipfile.ZipFile(file, "w") as archive:
@@ -144,7 +141,7 @@ def _imports(extra: Path) -> bytes:
     return IMPORTS.format(origin=str(extra.resolve().parent), paths=own).encode()
 
 
-def _compiled(path: Path, source: bytes) -> bytes:
+def compiled_module(path: Path, source: bytes) -> bytes:
     """Return a module as a .pyc that is not compared with its source (PEP 552)."""
     return MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8) + _bytecode(path, source)
 

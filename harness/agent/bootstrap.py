@@ -47,10 +47,13 @@ LOCK_RETRIES = 10
 """How often the folder may vanish during the wait for its lock before that is an error."""
 
 ARCHIVE_TTL_SECONDS = 7 * 86_400
-"""Seconds after which an archive that no run has used is deleted."""
+"""Seconds after which an archive, an uploaded file or a Python that no run has used is deleted."""
 
 RUN, ARCHIVE = "splitbrain-run-", "splitbrain-agent-"
 """How our names begin. The user may name a folder that holds other things, and those are never touched."""
+
+CACHE, PYTHON = "splitbrain-uploads", "splitbrain-python-"
+"""The folder of the uploaded files, and how that of a Python that was brought along begins."""
 
 LOCK = "splitbrain-lock"
 """A file in our folder that is locked while runs begin or are cleaned up."""
@@ -99,9 +102,7 @@ def main() -> None:
             archive.unlink(missing_ok=True)  # runs that are going on have links to it
             archive.write_bytes(content)
         archive.touch()
-        for other in folder.glob(f"{ARCHIVE}*"):
-            if other.stat().st_mtime < time.time() - ARCHIVE_TTL_SECONDS:  # an unused version
-                other.unlink()
+        expire(folder)
         run = folder / f"{RUN}{order['run']}"
         run.mkdir(0o700)
         claim(run, order["mode"])
@@ -117,6 +118,28 @@ def main() -> None:
     os.environ["TMPDIR"] = str(run)  # for the files of a compiler that is killed
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), order["mode"], str(run)]
     os.execv(sys.executable, command)  # noqa: S606  no shell is wanted
+
+
+def expire(folder: Path) -> None:
+    """Delete what no run has used for a while."""
+    for kept in (*folder.glob(f"{ARCHIVE}*"), *folder.glob(f"{CACHE}/*"), *brought_pythons(folder)):
+        with suppress(FileNotFoundError):  # uploads don't take the lock
+            if kept.stat().st_mtime < time.time() - ARCHIVE_TTL_SECONDS:
+                remove(kept)
+
+
+def brought_pythons(folder: Path) -> set[Path]:
+    """Return the Pythons in our folder, and those beside the running one if our folder forbids programs."""
+    running = Path(sys.prefix)
+    places = {folder, running.parent} if running.name.startswith(PYTHON) else {folder}
+    return {python for place in places for python in place.glob(f"{PYTHON}*")}
+
+
+def remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path, ignore_errors=True)
+    else:
+        path.unlink(missing_ok=True)
 
 
 def may_use_sudo(timeout: int) -> bool:

@@ -42,13 +42,14 @@ class HostDevices:
         *,
         sudo: bool,
         kind: type[NodeDevices] | None = None,
+        clock_files: Mapping[str, str] | None = None,
     ) -> None:
         """Prepare the host. Raises OSError if it lacks support."""
         self._kind = kind or NodeDevices
         self._clocks = None
         if "clocks" in needs or IDLE_TIME in needs:
             with providing(["clocks"]):
-                self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs)
+                self._clocks = Clocks(folder, command[0], may_skip=IDLE_TIME in needs, uploaded=clock_files)
         self._disks: dict[str, Disk] = {}
         self._disk_command = (*command, "disk")
         self._mounts = bool(NEED_DISKS.intersection(needs))

@@ -3,7 +3,8 @@
     {"examine": {ports: [first, last]}}       -> {"examined": {...}}, listening on its `port`
     {"lease": {sent}}                         -> {"alive": {sent, steady, wall}}
     {"reach": {name, places}}                 -> {"reached": {host: why not, or null}}
-    {"finish": {name, places}}                -> {"finished": {faults, netem, tc}}
+    {"supply": ...}                           -> {"supplied": ...}, see `supplies/depot.py`
+    {"finish": {name, places, clock_files}}   -> {"finished": {faults, netem, tc}}
 
 `name` is this host's own, and `places` has the address and port of each host.
 
@@ -14,7 +15,6 @@ from __future__ import annotations
 
 import getpass
 import json
-import os
 import platform
 import shutil
 import signal
@@ -27,6 +27,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import privileges
+from .bootstrap import say
 from .commands import UndoJournal, undo_all
 from .devices import HostDevices
 from .event_loop import Loop
@@ -36,13 +37,14 @@ from .network.firewall import check_source_address, find_firewall
 from .network.host_links import EVERYWHERE
 from .network.server_links import ServerLinks
 from .network.traffic_control import TrafficControl
+from .supplies.depot import Depot
 from .time_limits import stretched
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-MAX_RUNTIME_SECONDS = 60
-"""Seconds after which it exits regardless of its controller."""
+MAX_SILENCE_SECONDS = 60
+"""Seconds without an order after which it exits."""
 CONNECT_SECONDS = 2.0
 NEEDS_PRIVILEGES = "That needs root, or a login that may run any command with sudo."
 DATAGRAMS = 3
@@ -51,16 +53,20 @@ DATAGRAMS = 3
 
 def main() -> None:
     """Answer requests until EOF. The argument is a private folder."""
-    signal.alarm(round(stretched(MAX_RUNTIME_SECONDS)))
+    _renew()
     privileges.withhold()
     folder = Path(sys.argv[2])
     examination = Examination(folder)
     try:
         for line in sys.stdin:
-            answer = examination.answer(json.loads(line))
-            os.write(1, json.dumps(answer).encode() + b"\n")
+            _renew()
+            say(examination.answer(json.loads(line)))
     finally:
         undo(folder)
+
+
+def _renew() -> None:
+    signal.alarm(round(stretched(MAX_SILENCE_SECONDS)))
 
 
 class Examination:
@@ -69,6 +75,7 @@ class Examination:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._journal = UndoJournal(folder)
+        self._depot = Depot(folder, say, _renew)
         self._listener: socket.socket | None = None
         self._datagrams = socket.socket(type=socket.SOCK_DGRAM)
 
@@ -77,6 +84,8 @@ class Examination:
             return {"examined": {**examine(self._folder), "port": self._listen(*order["examine"]["ports"])}}
         if "lease" in order:
             return {"alive": {**order["lease"], "steady": time.monotonic_ns(), "wall": time.time_ns()}}
+        if "supply" in order:
+            return self._depot.answer(order["supply"])
         if "reach" in order:
             return {"reached": self._reach(**order["reach"])}
         return {"finished": self._try_faults(**order["finish"])}
@@ -97,7 +106,9 @@ class Examination:
                 self._datagrams.sendto(name.encode(), (address, port))
         return reach(others)
 
-    def _try_faults(self, name: str, places: Mapping[str, tuple[str, int]]) -> dict[str, Any]:
+    def _try_faults(
+        self, name: str, places: Mapping[str, tuple[str, int]], clock_files: Mapping[str, str]
+    ) -> dict[str, Any]:
         """Try what runs will do. `faults` maps each capability to why it is missing, or null."""
         address, port = places[name]
         peers = {other: place[0] for other, place in places.items() if other != name}
@@ -112,7 +123,7 @@ class Examination:
             links.prepare({"delay", "strike"})
 
         def use_devices(need: str) -> None:
-            devices = HostDevices({need}, self._folder, command, sudo=False)
+            devices = HostDevices({need}, self._folder, command, sudo=False, clock_files=clock_files)
             devices.prepare_devices({"n1": self._folder / "disk"})
             devices.remove()
 

@@ -4,6 +4,7 @@
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
+    {"supply": ...}                            -> {"supplied": ...}, see `supplies/depot.py`
     {"open": ...}                              -> {"deploying": {}}, as for any supervisor, {"deployed": {}}
 
 The controller may vanish without an EOF, so the run has a lease, which each request for the time renews. When
@@ -14,8 +15,8 @@ start, the nodes' notes and logs are sent first, and then any data (`node_data.p
     {"file": {name, data}} ...    in pieces, zlib in base64       {"closed": {}}    nothing is left
 
 The controller renews the lease every second. It lasts 10 s, and 40 s while the agent prepares its nodes. A
-run that ends normally leaves only a lock file and the agent's archive, which the next run then need not
-upload.
+run that ends normally leaves only a lock file and what was uploaded, which the next run then need not
+send again.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ import socket
 import sys
 import time
 from contextlib import suppress
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -40,6 +41,8 @@ from .time_limits import LEASES_TO_DEPLOY, stretched
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+
+    from .supplies.depot import Depot
 
 LEASE_SECONDS = 10.0
 """Seconds that a run continues without a renewal from its controller."""
@@ -69,6 +72,8 @@ class HostAgent(Supervisor):
             self.pipe.write({"measured": {**message["measure"], "load": measure_load()}})
         elif "reserve" in message:
             self._reserve(**message["reserve"])
+        elif "supply" in message:
+            self.pipe.write(self._depot.answer(message["supply"]))
         elif "open" in message:
             # No lease is read meanwhile. A longer one is safe, since there is no fault to undo yet.
             self._guard.renew(LEASES_TO_DEPLOY)
@@ -79,6 +84,12 @@ class HostAgent(Supervisor):
         else:
             self._in_order = self._in_order or "close" in message
             super()._command(message)
+
+    @cached_property
+    def _depot(self) -> Depot:
+        from .supplies.depot import Depot  # noqa: PLC0415  hosts that are made of this machine need none
+
+        return Depot(self._directory, self.pipe.write, self._guard.renew)
 
     def _reserve(self, nodes: list[str], ports: tuple[int, int]) -> None:
         """Reserve two ports per node for the whole run, so that they are free at each restart.
@@ -111,15 +122,11 @@ class HostAgent(Supervisor):
         command = [sys.executable, "-I", "-S", archive]
         directory = str(self._directory / "nodes")
         site = {**what, "archive": archive, "command": command, "directory": directory}
-        if code := site.pop("user_code", None):
-            try:
-                user_code.check_files(code["files"])
-                user_code.check_packages(code["packages"], command)
-                user_code.unpack_programs(Path(archive))
-            except OSError as error:
-                self._refuse({"refused": {"sentence": str(error), "blame": "user"}})
-                return
-            site["programs"] = code["programs"]
+        try:
+            user_code.check_packages(site.pop("packages", {}), command)
+        except OSError as error:
+            self._refuse({"refused": {"sentence": str(error), "blame": "user"}})
+            return
         super()._open(site)
 
     def run(self) -> None:

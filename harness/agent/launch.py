@@ -11,14 +11,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Required, TypedDict
 
-from splitbrain.systems.external import UPLOADED
+from splitbrain.systems.external import BUNDLE, UPLOADED
 
 from .devices import HostDevices, NodeDevices
 from .lacking import providing
 from .network.link_policy import LINK_CAPABILITIES
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from .event_loop import Loop
     from .network.links import Links
@@ -104,14 +104,18 @@ class Site:
     addresses: Mapping[str, tuple[str, int, int]] | None = None
     devices: HostDevices | None = None
     programs: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-    """For each role with an uploaded program: its folder on the controller, and its copy in `folder`."""
+    """For each role with an uploaded program: its folder on the controller, and its copy here."""
+    bundle: str = ""
+    """The folder with the uploaded files, if there are any (`supplies/bundle.py`)."""
+    clock_files: Mapping[str, str] = field(default_factory=dict)
+    """The parts of the clock library among those."""
+    projects: Sequence[str] = ()
+    """On a remote host, the folders in which the controller has the user's code."""
 
     def environment(self, role: str) -> dict[str, str]:
-        """Return the variables by which a node finds its uploaded program."""
-        if role not in self.programs:
-            return {}
-        original, copy = self.programs[role]
-        return {UPLOADED: json.dumps([original, str(self.folder / copy)])}
+        """Return the variables by which a node finds its uploaded files."""
+        variables = {BUNDLE: self.bundle} if self.bundle else {}
+        return variables | ({UPLOADED: json.dumps(self.programs[role])} if role in self.programs else {})
 
     @property
     def folder(self) -> Path:
@@ -132,6 +136,11 @@ class Site:
         with providing(LINK_CAPABILITIES):
             links.prepare(self.needs)
         self.devices = HostDevices(
-            self.needs, place or self.folder, self.command, sudo=links.need_root(), kind=kind
+            self.needs,
+            place or self.folder,
+            self.command,
+            sudo=links.need_root(),
+            kind=kind,
+            clock_files=self.clock_files,
         )
         return self.devices.prepare_devices(folders, self.seed)

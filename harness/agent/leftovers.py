@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import process_tree
-from .bootstrap import ARCHIVE, LOCK, MARK, OWNER, RUN, lock
+from .bootstrap import ARCHIVE, CACHE, LOCK, MARK, OWNER, RUN, brought_pythons, lock, remove
 from .commands import undo_all
 
 if TYPE_CHECKING:
@@ -36,6 +36,9 @@ CLOSED = "closed"
 
 OUTSIDE = "outside"
 """A link in the folder of a run, to the folder of its server."""
+
+BUNDLE = "bundle"
+"""Another, to the folder of its uploaded files."""
 
 UNDO = "undo-fault-"
 """Begins the name of a file with the launcher's order that ends a fault of the user's, while that lasts."""
@@ -82,8 +85,9 @@ def undo(run: Path) -> None:
     for order in run.glob(f"{UNDO}*"):
         _end_fault(run, order)
     undo_all(run)
-    with suppress(OSError):
-        shutil.rmtree((run / OUTSIDE).readlink(), ignore_errors=True)
+    for link in (OUTSIDE, BUNDLE):
+        with suppress(OSError):
+            shutil.rmtree((run / link).readlink(), ignore_errors=True)
     shutil.rmtree(run, ignore_errors=True)
 
 
@@ -123,17 +127,23 @@ def end(run: Path) -> None:
         forget(run.parent)
 
 
-def forget(folder: Path) -> None:
+def forget(folder: Path, *, with_uploads: bool = False) -> None:
     """Delete the archive that the next run would find, and an empty folder, unless a run is going on."""
     with suppress(OSError), lock(folder):  # another one may have done it
         if not any(folder.glob(f"{RUN}*")):
+            for upload in (folder / CACHE, *brought_pythons(folder)) if with_uploads else ():
+                remove(upload)
+                with suppress(OSError):
+                    upload.parent.rmdir()  # if it was made for a Python
             for file in (*folder.glob(f"{ARCHIVE}*"), folder / LOCK):
                 file.unlink()
             folder.rmdir()
 
 
 def _arguments(pid: int) -> list[bytes]:
-    return _words(pid, "cmdline")
+    """Return a command line, without the loader by which a Python that was brought along starts."""
+    words = _words(pid, "cmdline")
+    return words[5:] if words[3:4] == [b"--argv0"] else words
 
 
 def _words(pid: int, file: str) -> list[bytes]:
@@ -147,5 +157,5 @@ def main() -> None:
     run = Path(sys.argv[2])
     told = clean(run)
     shutil.rmtree(run)
-    forget(run.parent)
+    forget(run.parent, with_uploads=True)
     os.write(1, json.dumps({"cleaned": told}).encode() + b"\n")

@@ -1,7 +1,7 @@
-"""Makes sure that the nodes of a remote host run the controller's version of the user's code.
+"""Compares the Python packages that the nodes of a remote host would import with the controller's.
 
-The folder of a `Service` comes in the archive. Other programs and packages are the host's own copies, so they
-are compared with the controller's. `backends/hosts/user_code.py` chooses what.
+They are installed, and not uploaded, since they may have compiled parts. `backends/hosts/supplies.py` chooses
+which.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import hashlib
 import json
 import subprocess
 import sys
-import zipfile
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,9 +18,6 @@ from .launch import LaunchError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-PROGRAMS = "programs"
-"""The folder of the archive with the uploaded programs."""
 
 
 def digest_of_file(path: Path) -> str:
@@ -44,26 +40,6 @@ def digest_of_package(name: str) -> str | None:
     if not digests:
         return None
     return hashlib.sha256("".join(digests).encode()).hexdigest()
-
-
-def unpack_programs(archive_file: Path) -> None:
-    """Put the uploaded programs beside the archive."""
-    with zipfile.ZipFile(archive_file) as archive:
-        for entry in archive.infolist():
-            if entry.filename.startswith(f"{PROGRAMS}/"):
-                # The archive has no modes, and a program may run some of its files.
-                Path(archive.extract(entry, archive_file.parent)).chmod(0o700)
-
-
-def check_files(digests: Mapping[str, str]) -> None:
-    """Raise LaunchError if a file differs. One that is missing fails the node that needs it, if any does."""
-    for name, digest in digests.items():
-        try:
-            found = digest_of_file(Path(name))
-        except OSError:
-            continue
-        if found != digest:
-            raise LaunchError(f"Its copy of {name} differs from yours. Copy that file to each host again.")
 
 
 def check_packages(digests: Mapping[str, str], command: Sequence[str]) -> None:

@@ -5,7 +5,7 @@ Times are integer nanoseconds since the run began.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
@@ -169,10 +169,36 @@ class HostClock:
 
 @dataclass(frozen=True)
 class ServerProgram:
-    """The program that a real server ran: its path on the host, and the version that it printed."""
+    """The program that a real server ran: its path on the host, and the version that it printed.
+
+    An uploaded file is known by its path on the controller.
+    """
 
     node: str
     path: str
     version: str = ""
     image: str = ""
     """The image that the path is in, with its digest."""
+    stage: str = ""
+    """In a run with an upgrade, whether it is the "old" or the "new" build."""
+    digest: str = ""
+    """The SHA-256 of the binary that listened on the node's port."""
+    executed: dict[str, str] = field(default_factory=dict, hash=False)
+    """That of each file that the node was seen to execute, by path (`agent/servers/executed.py`)."""
+    uploaded: tuple[str, ...] = ()
+    """Which of those came from the controller."""
+
+
+def add_program(programs: list[ServerProgram], seen: ServerProgram) -> None:
+    """Add a look at a node to the earlier ones. It gets an entry of its own only if it contradicts them."""
+    for number, known in enumerate(programs):
+        is_same_build = (known.node, known.path, known.stage) == (seen.node, seen.path, seen.stage)
+        if is_same_build and known.executed | seen.executed == seen.executed | known.executed:
+            programs[number] = replace(
+                known,
+                digest=known.digest or seen.digest,
+                executed=known.executed | seen.executed,
+                uploaded=tuple(sorted({*known.uploaded, *seen.uploaded})),
+            )
+            return
+    programs.append(seen)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ..plugins.registry import Shipment
     from .base import Action, LinkPolicy
     from .events import HostClock
-    from .hosts.user_code import UserCode
+    from .hosts.supplies import Supplies
     from .process_cluster import ProcessCluster
 
 
@@ -22,7 +22,7 @@ class Placement(ABC):
     """Where the agents of a cluster run, and the pipes to them. `homes` has the host of each node."""
 
     cluster: ProcessCluster
-    user_code: UserCode | None = None
+    supplies: Supplies | None = None
     """What remote hosts need besides the shipment."""
     left_behind: tuple[str, ...] = ()
     """What `close` could not undo, in sentences."""
@@ -45,6 +45,10 @@ class Placement(ABC):
     @abstractmethod
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
         """Start an agent on each host. Return the fields of their `Site` that they can't know themselves."""
+
+    def site_of(self, host: str) -> Mapping[str, Any]:
+        """Return the fields of one agent's `Site` that differ between hosts."""
+        return {"launches": {node: self.cluster.launches[node] for node in self.nodes_of(host)}}
 
     @abstractmethod
     def address(self, host: str) -> str:

@@ -41,6 +41,7 @@ from .events import (
     ServerProgram,
     Skip,
     Triggered,
+    add_program,
 )
 from .hosts.failures import check_setup_factor
 from .lives import ChildCrash, NodeRecord
@@ -177,8 +178,7 @@ class ProcessCluster:
             site = {**placed, "seed": self.seed, "needs": self.needs}
             site["config"] = {**self._setup.config, "token": self.token}
             for host, agent in self.placement.agents.items():
-                launches = {node: self.launches[node] for node in self.placement.nodes_of(host)}
-                agent.write({"open": {**site, "launches": launches}})
+                agent.write({"open": {**site, **self.placement.site_of(host)}})
             self._start_roles()
         except BaseException:
             self.close()
@@ -407,8 +407,10 @@ class ProcessCluster:
                 )
             case "points":
                 self._points[what["node"]] = [DiskPoint(**point) for point in what["seen"]]
-            case "program" if ServerProgram(**what) not in self.programs:
-                self.programs.append(ServerProgram(**what))
+            case "program":
+                add_program(
+                    self.programs, ServerProgram(**{**what, "uploaded": tuple(what.get("uploaded", ()))})
+                )
             case "refused" | "aborted":
                 self._given_up(host, what)
             case _:

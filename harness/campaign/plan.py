@@ -38,7 +38,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 from msgspec import Meta, Struct, defstruct, field
 from msgspec.structs import fields, replace
 
-from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, STEPS, can, is_simulated
+from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
 from ..backends.hosts.inventory import NamedHost, read_host, read_hosts
 from ..errors import UsageError, meant
 from ..limits import TESTS, TIME, Bounds
@@ -432,7 +432,7 @@ class _Reader:
         return Test(
             system="",
             settings=settings,
-            on=(LOCAL if entry.at else "") if entry.on is None else _several(entry.on)[0],
+            on=(LOCAL if entry.at else SSH if hosts else "") if entry.on is None else _several(entry.on)[0],
             faults=(),
             nodes=None if entry.nodes is None else str(entry.nodes),
             promises=promises,

@@ -46,6 +46,8 @@ _PRUNE_AND_EXPORT = (
 SINCE = f'--since "${{{BEGAN}:-1d}}"'
 EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
 """Follows a test that failed, so that known findings fail no job."""
+SSH_KEY, KNOWN_HOSTS = "SPLITBRAIN_SSH_KEY", "SPLITBRAIN_KNOWN_HOSTS"
+"""The secrets with which a job logs in to SSH hosts."""
 NIGHT_SECONDS = 1800.0
 USUAL_PYTHON = "3.12"
 WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
@@ -130,6 +132,15 @@ class Job:
         commands.append(f"pip install --no-cache-dir{index} {_join(self.install, *self.needs.libraries)}")
         return [*commands, *self.setup]
 
+    def login(self) -> list[str]:
+        """Return the commands that let the job's container log in to the SSH hosts, if it has any."""
+        key, known = "/etc/ssh/splitbrain_key", "/etc/ssh/ssh_known_hosts"
+        commands = [
+            f'(umask 077; echo "${SSH_KEY}" > {key}); echo "${KNOWN_HOSTS}" >> {known}',
+            f"test -z \"${SSH_KEY}\" || echo 'IdentityFile {key}' > /etc/ssh/ssh_config.d/splitbrain.conf",
+        ]
+        return commands if self.needs.has_hosts else []
+
     def command(self) -> tuple[str, ...]:
         """Return the arguments with which a user would test the system."""
         return ("run", self.systems[0].system, *self.options)
@@ -207,6 +218,11 @@ class Job:
         if self.needs.endpoints:
             urls = " and ".join(self.needs.endpoints)
             yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
+        if self.needs.has_hosts and service != "container":
+            yield (
+                f"The job has to reach your SSH hosts. Give it a private key as the secret {SSH_KEY}, and "
+                f"their lines of known_hosts as {KNOWN_HOSTS}."
+            )
         if not self.setup:
             for each in self.needs.others:
                 yield (
@@ -279,6 +295,9 @@ def github(job: Job, _file: str) -> str:
     # In a container the steps run as root, and Git refuses the checkout, which belongs to the runner's user.
     trust = ['git config --global --add safe.directory "$GITHUB_WORKSPACE"'] * bool(job.needs.packages)
     steps += _script(*trust, *job.preparation())
+    if login := job.login():
+        secrets = [f"    {name}: ${{{{ secrets.{name} }}}}" for name in (SSH_KEY, KNOWN_HOSTS)]
+        steps += ["- name: Prepare the login to the hosts", "  env:", *secrets, *_script(*login)]
     steps += _github_tests(job)
     # A campaign lists the commits since its last night.
     history = [] if job.on_push else ["  with:", "    fetch-depth: 0"]
@@ -336,7 +355,7 @@ def gitlab(job: Job, _file: str) -> str:
         for command, only_at_night in job.tests().values()
     ]
     first = f"code=0; {job.replays()} || code=1" if job.on_push else "code=0"
-    script = [*job.preparation(), first, *tests, *job.reports("gitlab"), "exit $code"]
+    script = [*job.preparation(), *job.login(), first, *tests, *job.reports("gitlab"), "exit $code"]
     return _text(
         f"# Runs {'on every push' if job.on_push else 'by hand'}, and on a schedule if the project has one.",
         *["# The runner must be privileged: the job makes namespaces."] * job.needs.privileged,

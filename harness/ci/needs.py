@@ -11,7 +11,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..backends.capabilities import BUILDS, NAMESPACES, STEPS, can, has
+from ..backends.capabilities import BUILDS, NAMESPACES, REMOTE, STEPS, can, has
 from ..errors import UsageError
 from ..faults.lookup import hits_disks
 from ..faults.targets import split_aim
@@ -55,6 +55,7 @@ class Needs(NamedTuple):
     others: tuple[str, ...]
     endpoints: tuple[str, ...] = ()
     """Those of systems that run already, which the job has to reach."""
+    has_hosts: bool = False
 
 
 def needs_of(
@@ -107,7 +108,12 @@ def needs_of(
         )
     # As in `Servers.packages`, a text with a blank is no Debian package.
     packages = {each for each in wanted if " " not in each}
+    has_hosts = has(on or "", REMOTE)
+    if has_hosts:  # the servers and the faults are there
+        packages = {*packages, "openssh-client"}.difference(getattr(system, "packages", {}).values())
+        privileged = False
     return Needs(
+        has_hosts=has_hosts,
         simulated=not is_server and are_in_python(programs_of(nodes)),
         privileged=privileged,
         libraries=_libraries([system, *nodes]),
@@ -163,6 +169,7 @@ def needs_of_all(several: Sequence[Needs]) -> Needs:
         packages=tuple(sorted({name for each in several for name in each.packages})),
         others=tuple(sorted({name for each in several for name in each.others})),
         endpoints=tuple(sorted({url for each in several for url in each.endpoints})),
+        has_hosts=any(each.has_hosts for each in several),
     )
 
 

@@ -26,6 +26,7 @@ from ..search.reproduce_run import violated
 from ..spec.record import RUN, stored_record
 from ..store.directory import RunDirectory, is_run
 from .options import PATH, build_option, emit, json_option, store_option, time_option
+from .run_flags import install_option
 from .shrink import Progress, case_to_shrink
 from .which_code import say_which_code
 
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
         "REPLAY doesn't."
     ),
 )
+@install_option
 @store_option
 @json_option
 def bisect(failure: str, store: Path, *, json_output: bool, **options: Any) -> int:

@@ -20,6 +20,7 @@ from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
 from .findings import shrink_finding
 from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
+from .run_flags import install_option
 from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
 )
 @click.option("--dry-run", is_flag=True, help="Only check PLAN, and list what would be run.")
 @click.option("--junit", type=FILE, metavar="OUT.xml", help="Write a copy of the JUnit report to this file.")
+@install_option
 @store_option
 @verbose_option
 @json_option

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..backends.capabilities import FOREIGN, can
+from ..backends.capabilities import FOREIGN, SSH, can
 from ..ci.campaigns import is_plan, needs_of_plan
 from ..ci.jobs import NIGHT_SECONDS, SERVICES, CampaignJob, Job, Tested, from_here
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
@@ -104,7 +104,8 @@ def ci(
         tested = []
         for name, given in asked.items():
             found = registry.find("systems", name)
-            needed[name] = needs_of(found, given["on"], given["settings"], given["faults"], given["plan"])
+            on = SSH if given["hosts"] or given["listed"] else given["on"]
+            needed[name] = needs_of(found, on, given["settings"], given["faults"], given["plan"])
             search = search_options(found, given) if needed[name].simulated else None
             is_real = search is None and can(found.value, FOREIGN) and not needed[name].endpoints
             tested.append(Tested(from_here(name), search, _night_options(name, options) if is_real else None))
@@ -149,6 +150,7 @@ def _night_options(system: str, options: Sequence[str]) -> tuple[str, ...] | Non
         if isinstance(parameter, click.Option) and not parameter.is_flag and parameter.opts[0] in shared:
             values = typed[parameter.name or ""]
             words += [f"{parameter.opts[0]}={each}" for each in (values if parameter.multiple else [values])]
+    words += ["--install"] if typed.get("install") is True else []
     arguments = typed["arguments"] if isinstance(typed["arguments"], tuple | list) else ()
     if any(word.startswith(("./", "../")) for word in arguments):
         return None  # only `run` resolves these paths in the job's folder

@@ -50,7 +50,7 @@ from .options import (
     write_junit_if_asked,
 )
 from .run import find_hosts
-from .run_flags import build_options, hosts_option, run_flag
+from .run_flags import build_options, hosts_option, install_option, run_flag
 from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
@@ -74,6 +74,7 @@ MAX_UNDECIDED_KEPT = 3
 )
 @run_flag("hosts")
 @hosts_option
+@install_option
 @option(
     "--runs",
     "--seeds",

@@ -118,7 +118,9 @@ _PROJECTS = Topic("A compose project", "--load --check --without", 'compose.yaml
 _IDLE_TIME = Topic("Long timers", "--skip-idle", "./myapp.py:MyApp --skip-idle 2h")
 TOPICS = {
     "run": (
-        Topic("The cluster", "--on --host --hosts --nodes --setting --bug", "raft --on sim --nodes 3"),
+        Topic(
+            "The cluster", "--on --host --hosts --install --nodes --setting --bug", "raft --on sim --nodes 3"
+        ),
         _BUILDS,
         _PROJECTS,
         Topic(
@@ -147,7 +149,8 @@ TOPICS = {
     "explore": (
         Topic(
             "What is tested",
-            "--on --host --hosts --nodes --setting --workload --workload-option --faults --property --bug "
+            "--on --host --hosts --install --nodes --setting --workload --workload-option --faults "
+            "--property --bug "
             "--disk --spare",
             "raft --faults partition",
         ),

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 from functools import partial
-from typing import TYPE_CHECKING
+from itertools import cycle
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..backends.hosts.admin import Report, visit
+from ..backends.hosts.admin import PlannedTest, Report, visit
 from ..backends.hosts.admin import check as check_hosts
 from ..backends.hosts.admin import clean as clean_hosts
 from ..backends.hosts.failures import refuse
@@ -16,11 +18,10 @@ from ..errors import VALID, UsageError
 from ..report.hosts import hosts_document, render_hosts
 from .options import emit, json_option, names_option
 from .run import find_hosts
-from .run_flags import hosts_option
+from .run_flags import hosts_option, install_option, run_flag
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
-    from pathlib import Path
 
     from ..backends.hosts.inventory import NamedHost
     from ..backends.hosts.remote import Host
@@ -39,18 +40,38 @@ def hosts() -> None:
 
 
 @hosts.command()
+@click.argument("system", required=False)
+@run_flag("faults")
+@run_flag("nodes")
 @host_option
 @hosts_option
+@install_option
 @json_option
-def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool) -> int:
+def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool, **test: Any) -> int:
     """Check whether nodes can run on some hosts, and with which faults.
 
-    This logs in to each host, lists its capabilities, and tests its connections to the others.
+    This logs in to each host, lists its capabilities, and tests its connections to the others. With
+    SYSTEM it also uploads its files, and lists the packages that are missing for it and its faults.
 
     Exit codes: 0 all are usable; 2 one is unreachable or its disk is full; 64 one is misconfigured.
     """
-    task = partial(check_hosts, patience=CHECK_SECONDS)
-    return _show(find_hosts(named, listed), task, json_output=json_output)
+    wanted = find_hosts(named, listed)
+    if not test.get("system") and (any(test.values()) or click.get_current_context().params.get("install")):
+        raise UsageError("Name the system that these options are for, as in `splitbrain hosts check etcd`.")
+    planned = _planned(wanted, test) if wanted and test.get("system") else None
+    return _show(wanted, partial(check_hosts, patience=CHECK_SECONDS, test=planned), json_output=json_output)
+
+
+def _planned(wanted: tuple[NamedHost, ...], test: Mapping[str, Any]) -> PlannedTest:
+    from ..runner.deployment import cluster_for  # noqa: PLC0415  keeps --help fast
+    from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  as above
+
+    prepared = prepare(RunOptions(**test, hosts=wanted))
+    cluster = cluster_for(prepared.resolved, prepared.spec, Path())  # it is never opened
+    cluster.selector.close()
+    assert cluster.placement.supplies is not None
+    homes = {node: host.name for node, host in zip(cluster.nodes, cycle(wanted))}
+    return PlannedTest(cluster.placement.supplies, homes, cluster.needs)
 
 
 @hosts.command()

@@ -46,6 +46,7 @@ from .options import (
     verbose_option,
 )
 from .run import show_run
+from .run_flags import install_option
 from .shrink import Progress, hand_over, how_to_shrink
 from .which_code import say_which_code
 
@@ -82,6 +83,7 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 @build_option
 @option("--story", "--narrative", "narrative", is_flag=True, help="Print the run's story, step by step.")
 @click.option("--svg", type=PATH, help="Write a message diagram to this file.")
+@install_option
 @store_option
 @verbose_option
 @json_option

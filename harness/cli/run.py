@@ -21,7 +21,7 @@ from .options import (
     verbose_option,
     write_junit_if_asked,
 )
-from .run_flags import all_run_flags, hosts_option
+from .run_flags import all_run_flags, hosts_option, install_option
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,6 +39,7 @@ if TYPE_CHECKING:
 @click.argument("arguments", nargs=-1, metavar="[-- ARGUMENTS]")
 @all_run_flags
 @hosts_option
+@install_option
 @click.option("--fail-fast", is_flag=True, help="Check during the run, and stop at the first violation.")
 @option(
     "--runs",

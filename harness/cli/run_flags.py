@@ -74,3 +74,22 @@ build_options = _flags(
 hosts_option = option(
     "--hosts", "--nodes-file", "listed", type=PATH, metavar="FILE", help="A file with one host per line."
 )
+
+
+def install_option(command: Callable[..., int]) -> Callable[..., int]:
+    """Add `--install`. It holds for one command and its child processes, and is stored with no run."""
+
+    @wraps(command)
+    def installing(*arguments: Any, install: bool = False, **options: Any) -> int:
+        if not install:
+            return command(*arguments, **options)
+        from ..backends.hosts.packages import installation_allowed  # noqa: PLC0415  keeps --help fast
+
+        if "hosts" in options and not (options["hosts"] or options["listed"]):
+            raise click.UsageError("--install is for SSH hosts; name them with --host or --hosts")
+        with installation_allowed():
+            return command(*arguments, **options)
+
+    return click.option("--install", is_flag=True, help="Install the packages that SSH hosts lack.")(
+        installing
+    )

@@ -25,6 +25,7 @@ from ..store.recognise import RUN_SUFFIX
 from ..support.terminal import overwrite_line
 from ..support.typed_json import to_json
 from .options import PATH, emit, json_option, time_option
+from .run_flags import install_option
 from .shrink_real import shrink_real
 from .which_code import say_which_code
 
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 @time_option("Time limit in seconds [default without --runs: 60, for servers 300].")
 @click.option("--runs", type=click.IntRange(min=1), metavar="N", help="Limit the runs instead of the time.")
 @click.option("--output", type=PATH, metavar="FILE", help="Where to write the smaller replay file or plan.")
+@install_option
 @json_option
 def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     """Reduce a failing RUN or replay FILE to the smallest one with the same kind of violation.

@@ -44,6 +44,7 @@ from .node_state import Nodes
 from .observation import Sight, Watch, sight_over
 from .occurrence import ACTIVE, IDLE, Occurrence, Phase
 from .plan import MOVED, SERVED
+from .shared_hosts import begin_on_hosts
 from .status import PlanStatus
 from .targets import Cluster, ClusterView, UnresolvedTargetError, read_aim, watched
 
@@ -360,7 +361,9 @@ class Nemesis:
     def _begin(self, each: Occurrence, now: int) -> None:
         entry, view = each.entry, self._view(each)
         try:
-            injection = each.fault.begin(entry, view, random.Random(f"{self._plan.seed}/{entry.id}"))
+            injection = begin_on_hosts(
+                each.fault, entry, view, random.Random(f"{self._plan.seed}/{entry.id}")
+            )
             actions = [action_to_json(action) for action in injection.begin]
         except UnresolvedTargetError as error:
             if entry.at is not None and now < each.ends(now):

@@ -62,6 +62,8 @@ class Cluster:
     members: tuple[Member, ...]
     leaders: tuple[str, ...] = ()
     message_samples: Callable[[], MessageSamples] = MessageSamples
+    shared_hosts: tuple[tuple[str, ...], ...] = ()
+    """The servers of each host, if some host has several."""
 
     @property
     def nodes(self) -> tuple[str, ...]:

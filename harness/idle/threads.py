@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..agent import process_tree
-from ..agent.clock.process_clocks import LIBRARY
+from ..agent.clock.library import LIBRARY
 from .sleeps import why_unsafe
 
 if TYPE_CHECKING:

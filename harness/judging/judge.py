@@ -52,6 +52,7 @@ from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
 from .remarks.lost_replies import remarks_on_lost_replies
 from .remarks.node_events import remarks_on_events
 from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
+from .remarks.programs import remarks_on_programs, remarks_on_shared_hosts
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
@@ -154,6 +155,8 @@ def judge(
     if spec.endpoints:
         of_parts += parts.remarks_on_what_is_left(outcome)
     if is_adapter(resolved.system):
+        of_parts += remarks_on_programs(outcome.programs, {member.name: member.role for member in members})
+        of_parts += remarks_on_shared_hosts(resolved.cluster(spec).shared_hosts)
         of_parts += parts.remarks_on_idle_time(spec, outcome, results)
         beyond_the_claims = beyond_the_claims or parts.beyond_roles(resolved.system, outcome.faults, members)
     remarks: list[Callable[[], Iterable[str]]] = [

@@ -36,6 +36,11 @@ def gates_of_run(
     """Return the sanity checks that are about the run, not about its system."""
     return [
         *_repetition(outcome),
+        *(
+            [Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix("."))]
+            if outcome.wrong_program
+            else []
+        ),
         *_seeded(record.spec.bugs, results),
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"),
         _complete(directory, record),

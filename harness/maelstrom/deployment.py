@@ -15,7 +15,6 @@ from ..backends.capabilities import (
 from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.allowed_code import admit_program
-from ..plugins.siblings import siblings_of
 from ..runner.deployment import SteppedNodes
 from .system import check_executable, executable_of
 from .workloads import MaelstromWorkload
@@ -60,19 +59,14 @@ class Programs(SteppedNodes):
             }
             for name, role, _ in spec.members
         }
-        shipment = registry.Shipment("", None)
-        if spec.hosts and (file := executable_of(resolved.system)):
-            siblings = siblings_of(file, file).values() if file.suffix == ".py" else ()
-            shipment = registry.Shipment("", file, (*siblings,))
         config = {
             "names": list(placement.homes),
             "setup": setup_requests(resolved, spec),
             "strict": issubclass(workload, MaelstromWorkload),
             "latency": settings.get("latency", 0) / 1000,
             "distribution": settings.get("latency_dist", "constant"),
-            "is_shipped": shipment.source is not None,
         }
-        return Setup(launches, NodeClients(), shipment, config)
+        return Setup(launches, NodeClients(), registry.Shipment("", None), config)
 
 
 def launches_of_programs(resolved: Resolved, spec: RunSpec) -> SteppedNodes:

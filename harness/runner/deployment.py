@@ -31,17 +31,18 @@ from ..errors import UsageError
 from ..faults.base import capabilities_for
 from ..faults.claims import needs_of
 from ..plugins import registry
-from ..plugins.local_files import files_beside
 from ..spec.members import read_settings
 from ..spec.roles import source_of_roles
 from ..support.server_settings import AT, TRUE_TIME
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.systems.system import System
 
+    from ..agent.launch import Launch
+    from ..backends.hosts.supplies import Supplies
     from ..backends.parts import Placement, Setup
     from ..backends.process_cluster import ProcessCluster
     from ..spec.resolve import Resolved
@@ -78,14 +79,16 @@ class SteppedNodes:
             )
         return spec, ()
 
-    def files_of_hosts(self, setup: Setup) -> tuple[Path, ...]:
-        """Return the user's files that are not uploaded, so that a remote host runs its own copies."""
-        from ..backends.hosts.user_code import command_files  # noqa: PLC0415  simulations don't need it
+    def supplies(self, launches: Mapping[str, Launch]) -> Supplies:
+        """Return what remote hosts need for these launches."""
+        from ..backends.hosts.supplies import supplies_of_nodes  # noqa: PLC0415  simulations don't need it
 
-        if setup.config.get("is_shipped"):
-            return ()
-        named = [file for node in self.resolved.classes.values() for file in command_files(node)]
-        return files_beside(named, map(str, named))
+        return supplies_of_nodes(self.resolved.system, self.resolved.classes, launches)
+
+    def program_check(self, cluster: ProcessCluster) -> Callable[[], str]:
+        """Return a function that says why the nodes have not run the code that is here, or else ""."""
+        del cluster
+        return lambda: ""
 
     def setup(self, placement: Placement) -> Setup:
         """Return what a cluster at that place runs."""
@@ -160,13 +163,10 @@ def cluster_for(
     placement = source.placement(directory.parent.name)
     setup = source.setup(placement)
     if spec.hosts:
-        from ..backends.hosts.user_code import user_code  # noqa: PLC0415  as above
-
-        placement.user_code = user_code(resolved.classes, source.files_of_hosts(setup))
         setup = setup._replace(config={**setup.config, "sends_data": True})
     else:  # agents on this machine save large files where they belong, instead of sending them
         setup = setup._replace(config={**setup.config, "nodes_folder": str(directory.absolute())})
-    return ProcessCluster(
+    cluster = ProcessCluster(
         placement,
         setup,
         directory=directory,
@@ -174,6 +174,9 @@ def cluster_for(
         needs=needs,
         skippable=0 if spec.settings.get(TRUE_TIME) else spec.skip_idle,
     )
+    if spec.hosts:
+        placement.supplies = source.supplies(cluster.launches)
+    return cluster
 
 
 def may_mount(system: type[System], spec: RunSpec) -> bool:
@@ -183,12 +186,13 @@ def may_mount(system: type[System], spec: RunSpec) -> bool:
 
 def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> Placement:
     from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
-    from ..backends.hosts.ssh import reach  # noqa: PLC0415  as above
+    from ..backends.hosts.ssh import reach, reach_for_each  # noqa: PLC0415  as above
     from ..backends.local.placement import Local  # noqa: PLC0415  as above
     from ..backends.netns.placement import Namespaces, on_loopback  # noqa: PLC0415  as above
 
     if has(spec.on, REMOTE):  # runs of two stores may have one name, and share hosts
-        return Hosts(spec.names, reach(spec.hosts), f"{run}-{secrets.token_hex(4)}")
+        logins = reach(spec.hosts) if addresses is None else reach_for_each(spec.names, spec.hosts)
+        return Hosts(spec.names, logins, f"{run}-{secrets.token_hex(4)}")
     if has(spec.on, NAMESPACES):
         return Namespaces(spec.names, addresses)
     if spec.on != LOCAL:

@@ -48,7 +48,7 @@ from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
-from .deployment import cluster_for
+from .deployment import cluster_for, source_of_launches
 from .fact_recorder import FactRecorder
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
@@ -150,6 +150,7 @@ def _perform(
     """Drive the cluster; return how it went."""
     spec, resolved = prepared.spec, prepared.resolved
     backend = cluster_for(resolved, spec, directory.nodes)
+    wrong_program = source_of_launches(resolved, spec).program_check(backend)
     trials = parts.TrialDriver(prepared, backend) if spec.plan.trials else None
     history = Journal(directory.history)
     faults = Journal(directory.faults)
@@ -165,6 +166,8 @@ def _perform(
 
     try:
         backend.open()
+        if why := wrong_program():
+            raise UsageError(why)
         write_starts(directory, backend.launches)
         workload = resolved.workload_for(spec)  # one for all phases: its last operations depend on the others
         recorder = FactRecorder(history, spec, resolved)
@@ -245,6 +248,7 @@ def _perform(
         clock=backend.origin,
         hosts=tuple(backend.clocks),
         programs=tuple(backend.programs),
+        wrong_program=wrong_program(),
     )
 
 

@@ -161,6 +161,8 @@ class Servers(System):
     """The default of `--upgrade-to`: an image, or the path of a program or of its folder."""
     build_command: ClassVar[str | None] = None
     """A shell command that builds its programs in the adapter's folder, before the first run of a command."""
+    ship: ClassVar[Sequence[str]] = ()
+    """Files, folders or patterns to upload to SSH hosts besides those that the commands name."""
     user: ClassVar[str | None] = None
     """The user to run as instead of root."""
     startup: ClassVar[float] = 30.0

@@ -1,6 +1,6 @@
 """Selects the build that a server starts with, and the build that the fault `upgrade` moves it to.
 
-A build is a path on the hosts or an image. By default it is whatever the adapter's command finds on the PATH.
+A build is a path or an image. By default it is whatever the adapter's command finds on the PATH.
 The choice is kept among the settings of a run, so a campaign can vary it and a replay repeats it. The
 adapter doesn't see those settings.
 
@@ -96,7 +96,7 @@ def fetch_builds(system: type[Servers], settings: Mapping[str, Any], *, over_ssh
     for name, build in asked_builds(system, settings).items():
         if isinstance(build, Image) and over_ssh:
             raise UsageError(
-                "Images can't be run on remote hosts; use --on netns, or install the server on the hosts."
+                "Images can't be run on remote hosts; use --on netns, or name a program with --program."
             )
         admit_build(
             settings.get(name, str(build)),

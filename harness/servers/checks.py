@@ -7,6 +7,7 @@ import re
 import signal
 from collections.abc import Mapping
 from graphlib import CycleError, TopologicalSorter
+from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from ..backends.capabilities import NAMESPACES, check_simulable, has, is_simulated
@@ -27,6 +28,8 @@ from .roles import (
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
+
+    from ..faults.targets import Cluster
 
 
 SIGNATURES = {
@@ -241,16 +244,24 @@ def _place(value: Any) -> str:
         return source_of(value)
 
 
-def check_backend(system: type[Servers], on: str, nodes: int, hosts: int) -> None:
-    """Raise `UsageError`, with advice, if servers can't run on this backend and these hosts."""
+def check_backend(system: type[Servers], on: str) -> None:
+    """Raise `UsageError`, with advice, if servers can't run on this backend."""
     if is_simulated(on):
         check_simulable(system)
     if compose_files(system) and not has(on, NAMESPACES):
         raise UsageError("A compose project runs only --on netns, where its services can reach nothing else.")
     if not is_linux():
         raise needs_linux("A test of servers")
-    if 0 < hosts < nodes:
-        raise UsageError(
-            f"Each server needs a host of its own, and there are {hosts} for {nodes} nodes; name more hosts, "
-            "or use --nodes."
-        )
+
+
+def check_shared_hosts(system: type[Servers], cluster: Cluster) -> None:
+    """Raise `UsageError` if two servers of one host need the same port."""
+    roles = roles_of(system)
+    ports = {member.name: roles[member.role].port for member in cluster.members}
+    for first, second in (pair for nodes in cluster.shared_hosts for pair in combinations(nodes, 2)):
+        if ports[first] and ports[first] == ports[second]:
+            raise UsageError(
+                f"{first} and {second} both listen on port {ports[first]}, so each needs a host of its own, "
+                f"and there are {len(cluster.shared_hosts)} for {len(ports)} nodes; name more hosts, or use "
+                "--nodes."
+            )

@@ -31,22 +31,28 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.allowed_code import admit_beside
 from ..plugins.build_commands import build_once
-from ..plugins.local_files import adapter_files, files_beside, texts_of
+from ..plugins.local_files import files_beside, texts_of
 from ..runner.deployment import SteppedNodes
+from ..spec.run_code import MAX_PROGRAM_BYTES
 from ..support.server_settings import UPGRADE_TO, disk_model
 from .builds import fetch_builds
-from .checks import check_backend
+from .checks import check_backend, check_shared_hosts
 from .faults.upgrade import Upgrade
 from .launch import TIMEOUT_SHARE, Deployment, describe
 from .role_sources import role_source
 from .roles import roles_of
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
     from pathlib import Path
 
     from splitbrain.systems.system import System
 
+    from ..agent.launch import Launch
+    from ..backends.hosts.bundle import Bundle
+    from ..backends.hosts.supplies import Supplies
     from ..backends.parts import Placement, Setup
+    from ..backends.process_cluster import ProcessCluster
     from ..spec.run_spec import RunSpec
     from .adapter import Servers
 
@@ -65,7 +71,8 @@ class Roles(SteppedNodes):
         from .described import Described  # noqa: PLC0415  it imports an HTTP client
 
         system, spec, workload = self.system, self.spec, self.resolved.workload
-        check_backend(system, spec.on, len(spec.members), len(spec.hosts))
+        check_backend(system, spec.on)
+        check_shared_hosts(system, self.resolved.cluster(spec))
         build_once(system)
         builds = fetch_builds(system, spec.settings, over_ssh=bool(spec.hosts))
         if UPGRADE_TO not in (*builds, *spec.settings) and any(
@@ -89,11 +96,15 @@ class Roles(SteppedNodes):
         deployment = self._deployment(
             {name: (f"10.0.0.{at}", f"/{name}") for at, name in enumerate(spec.names, 1)}
         )
-        texts = [text for launch in describe(system, deployment).values() for text in texts_of(launch)]
+        launches = describe(system, deployment)
+        texts = [text for launch in launches.values() for text in texts_of(launch)]
         if isinstance(adapter := deployment.adapter(system), Described):
             texts += [word for node in deployment.cluster(system) for word in adapter.client_words(node)]
         adapters = role_source(system).visible_adapters()
-        if files := files_beside(adapters, texts):
+        files = files_beside(adapters, texts)
+        if spec.hosts:
+            files = tuple(sorted({*files, *_to_keep(self.supplies(launches).bundle)}))
+        if files:
             admit_beside(adapters[0], files)
         return spec, files
 
@@ -107,9 +118,24 @@ class Roles(SteppedNodes):
         config = {"watch": self.resolved.workload.awaited_notes, "disk_model": disk_model(self.spec.settings)}
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
-    def files_of_hosts(self, setup: Setup) -> tuple[Path, ...]:
-        texts = [text for launch in setup.launches.values() for text in texts_of(launch)]
-        return files_beside(adapter_files(self.system), texts)
+    def supplies(self, launches: Mapping[str, Launch]) -> Supplies:
+        from .shipping import supplies_of_servers  # noqa: PLC0415  as above
+
+        return supplies_of_servers(self.system, launches)
+
+    def program_check(self, cluster: ProcessCluster) -> Callable[[], str]:
+        from .built_programs import BuiltPrograms  # noqa: PLC0415  as above
+
+        if "built-program-ran" in self.system.skipped_gates:
+            return super().program_check(cluster)
+        supplies = cluster.placement.supplies
+        built = BuiltPrograms(
+            self.system,
+            cluster.launches,
+            is_remote=supplies is not None,
+            uploads=bool(supplies and supplies.bundle.files),
+        )
+        return lambda: built.objection(cluster.programs)
 
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
         spec, workload = self.spec, self.resolved.workload
@@ -118,6 +144,12 @@ class Roles(SteppedNodes):
             spec.system, workload.name_among(self.system.workloads), settings, timeout, model=workload.model
         )
         return replace(deployment, nodes=[(name, role, *places[name]) for name, role, _ in spec.members])
+
+
+def _to_keep(bundle: Bundle) -> list[Path]:
+    """Return the project's uploaded files, of which a run keeps copies unless they are large."""
+    files = [file for file in bundle.files if any(map(file.is_relative_to, bundle.projects))]
+    return files if sum(file.stat().st_size for file in files) <= MAX_PROGRAM_BYTES else []
 
 
 def servers_may_mount(system: type[System], spec: RunSpec) -> bool:

@@ -52,7 +52,7 @@ class ProjectRoles(RoleSource):
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
         from .compose.system import pin_project  # noqa: PLC0415  few systems need it
 
-        check_backend(self.system, on or NETNS, 0, 0)  # before anything is built
+        check_backend(self.system, on or NETNS)  # before anything is built
         return {COMPOSE: pin_project(self.system, settings)[COMPOSE]}
 
     def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:

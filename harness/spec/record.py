@@ -86,6 +86,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The clocks of other hosts."""
     programs: tuple[ServerProgram, ...] = ()
     """What real servers ran. A node that was upgraded has two."""
+    wrong_program: str = ""
+    """Why that was not the program that the adapter built, if it wasn't."""
     reach: tuple[Reach, ...] | None = None
     """Reachability over time. Only simulation knows it for certain."""
     left_behind: tuple[str, ...] = ()

@@ -14,7 +14,7 @@ from splitbrain.histories import build_history
 from splitbrain.systems.program import Program
 from splitbrain.systems.system import System, node_classes
 
-from ..backends.capabilities import MAELSTROM, SUPERVISED, can
+from ..backends.capabilities import MAELSTROM, SUPERVISED, can, is_adapter
 from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
@@ -64,7 +64,9 @@ class Resolved:
         """Return the possible targets of a run's faults."""
         members = self.members(spec)
         samples = partial(sample_messages, self.system, self.classes, self.workload, members)
-        return Cluster(members, tuple(self.system.leaders), samples)
+        hosts = len(spec.hosts) if is_adapter(self.system) and len(spec.hosts) < len(members) else 0
+        shared_hosts = tuple(tuple(spec.names[first::hosts]) for first in range(hosts))
+        return Cluster(members, tuple(self.system.leaders), samples, shared_hosts)
 
     def workload_for(self, spec: RunSpec) -> Workload:
         """Return a new instance of the workload, which draws the operations of this run."""

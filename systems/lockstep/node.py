@@ -21,7 +21,7 @@ from random import Random
 from typing import TYPE_CHECKING, ClassVar
 
 from ..contract import Effect, Event, Json, Member, Now, Started
-from ..external import OWN_PROCESS, External, ExternalError
+from ..external import OWN_PROCESS, External, ExternalError, uploaded
 from .process import SHOWN_STDERR_LINES, UNANSWERED, Process
 from .protocol import event_fields
 
@@ -80,7 +80,7 @@ class Lockstep(External):
             ExternalError: it can't be started, or doesn't speak the protocol.
         """
         with _locked(_folder(_owner(cls, "build" if cls.build else "command")), fcntl.LOCK_SH):
-            return Process(cls.command, cls.command_folder(), isolated=isolated)
+            return Process([uploaded(word) for word in cls.command], cls.command_folder(), isolated=isolated)
 
     @classmethod
     def command_folder(cls) -> Path:
@@ -157,11 +157,11 @@ def _owner(node: type[Lockstep], attribute: str) -> type[Lockstep]:
 
 @cache
 def _folder(owner: type[Lockstep]) -> Path:
-    """Return the folder of a class's file. For a shipped class, return its original folder."""
+    """Return the folder of a class's file. For a shipped class, return the original or its copy."""
     folder = Path(inspect.getfile(owner)).parent
     shipped = sys.modules.get("extensions")
     if shipped is not None and hasattr(shipped, "ORIGIN") and folder.is_relative_to(shipped.__path__[0]):
-        return Path(shipped.ORIGIN, folder.relative_to(shipped.__path__[0]))
+        return Path(uploaded(Path(shipped.ORIGIN, folder.relative_to(shipped.__path__[0]))))
     return folder.resolve()
 
 

@@ -338,3 +338,14 @@ def test_actionlint_finds_nothing(written, words):
     text = written("github", *words).out
     done = subprocess.run(["actionlint", "-"], input=text, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (0, "")
+
+
+@pytest.mark.parametrize("provider", ["github", "gitlab"])
+def test_a_job_with_hosts_logs_in_and_installs_the_server_there(provider, capsys):
+    assert main(["ci", provider, "etcd", *INSTALL, "--output=-", "--", "--hosts=hosts", "--install"]) == 0
+    job, warnings = capsys.readouterr()
+    assert yaml.safe_load(job)
+    assert re.findall(r"splitbrain (\w+) etcd .* --hosts=hosts --install", job) == ["run", "explore"]
+    assert "$SPLITBRAIN_SSH_KEY" in job
+    assert "SPLITBRAIN_KNOWN_HOSTS" in warnings
+    assert not re.search("etcd-server|privileged", job)

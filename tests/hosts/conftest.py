@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from machines import EmulatedMachines, Machines, debian_kernel
 from sshd_hosts import Servers
+from whole_runs import Runs
 
 from splitbrain.agent.leftovers import processes_of
 from splitbrain.agent.process_tree import descendants
@@ -26,6 +27,17 @@ RELAY = Shipment(
 )
 
 PATIENCE = 30_000_000_000
+
+
+@pytest.fixture(autouse=True)
+def _one_cache(tmp_path_factory, monkeypatch):
+    """Python is packed once for all tests, and not into the home of whoever runs them."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "cache-for-hosts"))
+
+
+@pytest.fixture
+def runs(tmp_path):
+    return Runs(tmp_path)
 
 
 @pytest.fixture
@@ -122,7 +134,7 @@ def servers(tmp_path_factory, require):
 
 @pytest.fixture
 def machines(tmp_path_factory, require):
-    """Three hosts behind ssh that have their own files, users and sudo."""
+    """Three bare hosts behind ssh, with their own files, users and sudo."""
     require("sshd", "ip", "sudo", "nft", "iptables")
     with servers_in(tmp_path_factory.mktemp("machines"), 3, Machines) as made:
         yield made

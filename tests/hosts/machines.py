@@ -1,4 +1,4 @@
-"""Hosts behind ssh that are not the controller: of its files they see only /usr, and can't write there.
+"""Bare hosts behind ssh: they have none of the controller's files, and no Python (`bare_system.py`).
 
 Each has the logins root; `cloud`, who may run anything with sudo; `admin`, who may run the commands that
 docs/ssh.md lists; and `guest`, who has no sudo.
@@ -12,6 +12,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from bare_system import make_usr
 from sshd_hosts import Servers
 
 USERS = {"root": 0, "sshd": 100, "cloud": 2001, "admin": 2002, "guest": 2003, "nobody": 65534}
@@ -31,7 +32,6 @@ wait
 ENTER_ROOT = """
 mount --bind "$0" "$0"
 cd "$0"
-mount --bind -o ro /usr usr
 mount -t proc proc proc
 pivot_root . mnt
 umount --lazy /mnt
@@ -44,6 +44,9 @@ class Machines(Servers):
 
     def boot(self, name: str) -> None:
         root = self.install(name)
+        if not (usr := self.folder / "usr").exists():
+            make_usr(usr)
+        shutil.copytree(usr, root / "usr", copy_function=os.link, dirs_exist_ok=True)
         clock = ["--time", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
         apart = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--kill-child", *clock]
         self.serve(name, [*apart, "sh", "-ec", ENTER_ROOT, str(root)])
@@ -72,6 +75,12 @@ class Machines(Servers):
             (root / path).write_text(text)
         (root / "init").chmod(0o755)
         return root
+
+    def __exit__(self, *exception):
+        super().__exit__(*exception)
+        for large in ("usr", "*/usr", "*/var/tmp"):  # pytest keeps the folders of its last sessions
+            for folder in self.folder.glob(large):
+                shutil.rmtree(folder, ignore_errors=True)
 
     def options(self, user: str, settings: str = "") -> list[str]:
         """Return the options of splitbrain that name all hosts."""
@@ -127,7 +136,10 @@ def debian_kernel() -> Path | None:
 
 
 class EmulatedMachines(Machines):
-    """The same hosts in QEMU, with Debian's kernel, which has netem. They need no KVM, and are slow."""
+    """The same hosts in QEMU, with Debian's kernel, which has netem. They need no KVM, and are slow.
+
+    Unpacking a Python would take them minutes, so they see the controller's /usr.
+    """
 
     boot_seconds = 600
 

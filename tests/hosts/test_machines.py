@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from machines import USERS
+from whole_runs import BRIEFLY
 
 from splitbrain.backends.base import ClearLinks, LinkPolicy, Probe, SetLinks
 from splitbrain.backends.hosts.inventory import NamedHost
@@ -21,54 +22,6 @@ from splitbrain.main import main
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 TESTS = Path(__file__).parents[1]
-TOY = TESTS / "servers/toy.py"
-BRIEFLY = ("--faults=none", "--time-limit=2")
-
-
-class Runs:
-    """Starts `splitbrain run` in a folder, and reads what the last one stored."""
-
-    def __init__(self, folder):
-        self.folder = folder
-
-    def start(self, *words):
-        command = [sys.executable, "-m", "splitbrain", "run", "--json", *words]
-        environment = {**os.environ, "XDG_STATE_HOME": str(self.folder / "state")}
-        return subprocess.Popen(command, cwd=self.folder, env=environment, stdout=subprocess.PIPE)
-
-    def verdict(self, *words):
-        return json.loads(self.start(*words).communicate()[0])
-
-    def refusal(self, *words):
-        process = self.start(*words)
-        reason = json.loads(process.communicate()[0])["reason"]
-        assert process.returncode == 64, reason
-        return reason
-
-    def plan(self, *faults, lasts=2):
-        """Return the option for a plan with these faults, one after the other."""
-        entries = [
-            {"id": each["fault"], "at": 0.5 + number * (lasts + 0.5), "for": lasts, **each}
-            for number, each in enumerate(faults)
-        ]
-        plan = {"seed": 1, "duration": len(faults) * (lasts + 0.5) + 0.5, "recovery": 1, "faults": entries}
-        (self.folder / "plan.json").write_text(json.dumps(plan))
-        return "--plan=plan.json"
-
-    def stored(self, name):
-        return "".join(file.read_text() for file in self.folder.glob(f"store/*/latest/{name}"))
-
-    def fault_is_on(self):
-        return '"phase":"on"' in self.stored("faults.jsonl")
-
-    def effects(self):
-        faults = json.loads(self.stored("run.json"))["outcome"]["faults"]
-        return {each["id"]: each["error"] or each["took_effect"] for each in faults}
-
-
-@pytest.fixture
-def runs(tmp_path):
-    return Runs(tmp_path)
 
 
 def checked(capsys, *options):
@@ -100,7 +53,7 @@ def test_a_service_is_uploaded_and_a_stale_copy_does_not_pass_for_it(machines, r
 def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tmp_path):
     node, module = tmp_path / "node.py", tmp_path / "edition.py"
     node.write_text(
-        f"#!/usr/bin/python3\nimport edition\n{(TESTS / 'maelstrom/all_workloads.py').read_text()}"
+        f"#!/usr/bin/env python3\nimport edition\n{(TESTS / 'maelstrom/all_workloads.py').read_text()}"
     )
     node.chmod(0o755)
     module.write_text("")
@@ -111,15 +64,17 @@ def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tm
     assert "the new edition" in runs.stored("nodes/n2/node.log")
 
 
-def test_a_stale_program_of_an_adapter_is_refused(machines, runs, tmp_path):
-    program = tmp_path / "serve"
-    program.write_text("#!/bin/sh\n")
-    machines.copy(program)
-    program.write_text("#!/bin/sh\nexit 1\n")
-    adapter = f"{TOY.read_text()}\nclass Own(Toy):\n    def start(self, node): return ['{program}']\n"
-    shutil.copytree(TOY.parent, tmp_path, dirs_exist_ok=True)
-    (tmp_path / "own.py").write_text(adapter)
-    assert f"{program} differs" in runs.refusal("own.py:Own", *BRIEFLY, *machines.options("guest"))
+def test_the_script_in_the_command_of_a_class_is_uploaded(machines, runs, tmp_path):
+    script = tmp_path / "node.py"
+    script.write_text("raise SystemExit('a stale copy')")
+    machines.copy(script)
+    shutil.copy(TESTS / "maelstrom/all_workloads.py", script)
+    (tmp_path / "mine.py").write_text(
+        "import sys\nfrom splitbrain.systems import Program\n"
+        f"class Mine(Program):\n    command = (sys.executable, '{script}', 'lin-kv')\n"
+    )
+    verdict = runs.verdict("mine.py:Mine", "--nodes=1", *BRIEFLY, machines.options("guest")[0])
+    assert verdict.get("operations"), verdict["reason"]
 
 
 def test_another_version_of_a_package_under_test_is_refused(machines, runs, tmp_path, monkeypatch):
@@ -152,6 +107,7 @@ def test_another_version_of_a_package_under_test_is_refused(machines, runs, tmp_
 def test_a_correct_system_is_valid_under_faults_and_nothing_is_left(machines, runs, conclusive, system, via):
     faults = "kill,power-cut" if system == "kv" else "partition,kill,power-cut"  # kv has one node
     words = (system, f"--faults={faults}", "--time-limit=12", "--rate=50", "--seed=1")
+    words += (f"--program={shutil.which(system)}",) if system == "etcd" else ()
     verdict = conclusive(lambda: runs.verdict(*words, *machines.options("cloud", f"via={via}")), dict)
     assert verdict["valid"] is True, verdict["reason"]
     assert machines.shell("h1", "nft list tables; find /var/tmp -name '*-run-*' -o -name '*-server-*'") == ""
@@ -162,8 +118,9 @@ def test_a_correct_system_is_valid_under_faults_and_nothing_is_left(machines, ru
 def test_with_sudo_a_server_gets_every_fault_and_no_privilege(machines, runs, wait_until):
     faults = [{"fault": name, "target": "all"} for name in ("slow", "connection-reset", "slow-disk")]
     plan = runs.plan(*faults, {"fault": "partition"}, {"fault": "power-cut", "target": "n1"})
-    with runs.start("etcd", plan, "--rate=50", *machines.options("cloud", "via=openssh")) as run:
-        wait_until(runs.fault_is_on)
+    program = f"--program={shutil.which('etcd')}"
+    with runs.start("etcd", program, plan, "--rate=50", *machines.options("cloud", "via=openssh")) as run:
+        wait_until(runs.fault_is_on, 180)
         status = machines.shell("h2", "cat /proc/$(pidof etcd)/status")
         run.communicate()
     assert f"Uid:\t{USERS['cloud']}\t{USERS['cloud']}" in status
@@ -197,7 +154,7 @@ def test_a_partition_that_a_firewall_reload_ends_early_is_no_pass(machines, runs
     assert runs.effects()["undisturbed"] is True
 
 
-def test_a_check_names_blocked_udp_noexec_and_a_second_address(machines, runs, capsys):
+def test_a_check_names_blocked_udp_and_a_second_address_and_gets_around_noexec(machines, runs, capsys):
     machines.shell("h1", "iptables -A INPUT -p udp -j DROP")
     machines.shell("h2", "mount -t tmpfs -o noexec tmpfs /var/tmp")
     machines.shell("h3", "ip address add 10.0.0.33/24 dev eth0")
@@ -205,7 +162,6 @@ def test_a_check_names_blocked_udp_noexec_and_a_second_address(machines, runs, c
     options[2] += "address=10.0.0.33"
     first, second, third = checked(capsys, *options)
     assert "UDP" in first.pop("udp")
-    assert "noexec" in second.pop("clocks")
     assert "the source address 10.0.0.3," in third.pop("cut")
     assert first == second == third == {}
     assert "the source address 10.0.0.3," in runs.refusal("raft", "--nodes=3", "--faults=partition", *options)

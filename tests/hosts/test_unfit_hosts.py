@@ -9,7 +9,9 @@ from pathlib import Path
 import pytest
 
 from splitbrain.backends.hosts.admin import check, clean
+from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.remote import Host
+from splitbrain.backends.hosts.ssh import reach
 from splitbrain.backends.hosts.transport import CommandTransport
 from splitbrain.errors import UsageError
 
@@ -23,12 +25,22 @@ def failure_of(command: list[str], folder, **options):
     return check([host], patience=20.0)["h1"].failure
 
 
-def test_a_python_that_is_too_old_is_named(tmp_path):
-    old = tmp_path / "python3"
-    old.write_text('#!/bin/sh\ntest "$1" = -V && echo Python 3.9.2 && exit 0\nexit 1\n')
-    old.chmod(0o755)
+def test_a_host_of_another_architecture_needs_a_python_of_its_own(tmp_path):
+    for name, script in {"python3": "exit 1", "uname": "echo Linux s390x"}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
     failure = failure_of(["env", f"PATH={tmp_path}"], tmp_path / "files")
-    assert (failure.step, failure.why, failure.passing) == ("python", "Python 3.9.2", False)
+    assert (failure.step, failure.passing) == ("python", False)
+    assert "the host is Linux s390x. Install Python 3.11" in str(failure)
+
+
+@pytest.mark.needs("ssh")
+@pytest.mark.parametrize(
+    "host", [NamedHost("::1", config=os.devnull), NamedHost("127.0.0.1", "::1", config=os.devnull)]
+)
+def test_a_host_without_ipv4_is_told_so(host):
+    with pytest.raises(UsageError, match="need IPv4"):
+        reach([host])
 
 
 @needs_root

@@ -25,6 +25,7 @@ AT_NIGHT = {
     "applications": "cost",
     "compare": "--rounds 1 --only queue",
     "cost_of_tests": "--against HEAD --tests tests/support",
+    "deployment": f"{shlex.quote(sys.executable)} --rounds 1 -- kv",
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
     "mutants": "fast --sample 2 --seed 1",

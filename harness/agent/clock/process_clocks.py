@@ -1,6 +1,6 @@
 """Clocks of single processes, which faults can set, and which skip idle time.
 
-A node starts with a preloaded library (`shim.c`, `waits.c`) that the host's C compiler builds. It
+A node starts with a preloaded library (`shim.c`, `waits.c`) that `library.py` builds. It
 maps a file that is written here, so clocks change while the process runs and survive its restart. Go reads
 the time from the vDSO instead of the C library, and gets a substitute for that (`vdso.c`).
 """
@@ -9,63 +9,21 @@ from __future__ import annotations
 
 import ctypes
 import os
-import pkgutil
-import platform
-import shutil
 import struct
 import subprocess
 import sys
 import time
 from contextlib import suppress
 from mmap import mmap
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from .library import LIBRARY, VDSO, build, fitted_to_kernel
+
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-    from pathlib import Path
-
-COMPILERS = ("cc", "gcc", "clang")
-FLAGS = (
-    "-O1",
-    "-foptimize-sibling-calls",
-    "-shared",
-    "-fPIC",
-    "-nostdlib",
-    "-fno-stack-protector",
-    "-U_FORTIFY_SOURCE",
-)
-"""Nothing is linked, so that the library also loads in an image with an older glibc, or with musl.
-`dlopen` in `sleepers.c` needs the sibling calls."""
-SHIM = ("setting.c", "shim.c", "sleepers.c", "files.c", "waits.c", "timers.c")
-LIBRARY = "clocks.so"
-
-VDSO = ("setting.c", "vdso.c")
-VDSO_FLAGS = ("-s", "-fno-asynchronous-unwind-tables", "-Wl,--hash-style=both,--build-id=none")
-VDSO_LAYOUT = """
-SECTIONS {
-  start = .;
-  . = SIZEOF_HEADERS;
-  .hash : { *(.hash) } :text
-  .gnu.hash : { *(.gnu.hash) }
-  .dynsym : { *(.dynsym) }
-  .dynstr : { *(.dynstr) }
-  .gnu.version : { *(.gnu.version) }
-  .gnu.version_d : { *(.gnu.version_d) }
-  .dynamic : { *(.dynamic) } :text :dynamic
-  .text : { *(.rodata*) *(.text*) } :text
-  ASSERT(. <= 4096, "the vDSO is larger than a page")
-  clocks = start + 4096;
-  read_under = start + 2 * 4096;
-  kernel_vdso = start + 3 * 4096;
-  /DISCARD/ : { *(.note*) *(.eh_frame*) *(.comment) }
-}
-PHDRS { text PT_LOAD FLAGS(5) FILEHDR PHDRS; dynamic PT_DYNAMIC FLAGS(4); }
-VERSION { LINUX_2.6 { global: __vdso_*; local: *; }; }
-"""
-"""The linker script for the pages that `vdso.c` describes."""
-AT_SYSINFO_EHDR = 33
+    from collections.abc import Iterator, Mapping
 
 WHICH = struct.Struct("=Q")
 SETTING = struct.Struct("=qqqd")
@@ -225,25 +183,34 @@ def _words_of(path: Path) -> memoryview:
 
 
 class Clocks:
-    """Builds the clock library on a host, and creates each node's clock."""
+    """Sets the clock library up on a host, and creates each node's clock."""
 
-    def __init__(self, folder: Path, python: str, *, may_skip: bool = False) -> None:
+    def __init__(
+        self, folder: Path, python: str, *, may_skip: bool = False, uploaded: Mapping[str, str] | None = None
+    ) -> None:
         """Compile the library into a folder, and check that it affects `python`, which the nodes run on.
+
+        `uploaded` has the paths of its parts, by name, if the controller has compiled them.
 
         Raises:
             OSError: it can't be compiled, or has no effect.
         """
-        if os.statvfs(folder).f_flag & getattr(os, "ST_NOEXEC", 0):
+        if not uploaded and os.statvfs(folder).f_flag & getattr(os, "ST_NOEXEC", 0):
             raise OSError(
                 f"Clock faults are not available on this host: {folder.parent} is mounted noexec, so the "
                 "clock library can't be loaded from there. Choose another folder: a host's with folder=PATH, "
                 "a local run's with --store."
             )
         self._may_skip = may_skip
-        self._files = [folder / LIBRARY]
-        self._library = self._files[0]
-        _compile(self._library, SHIM)
-        self._vdso = self._build_vdso()
+        self._folder = folder
+        self._files = [folder / LIBRARY, folder / VDSO]
+        if uploaded:
+            # A shell starts the Python that was brought along, and before glibc 2.34 it has no `dlsym`.
+            self._preloaded = f"{uploaded[LIBRARY]} libdl.so.2"
+        else:
+            (folder / LIBRARY).write_bytes(build(LIBRARY))
+            self._preloaded = str(folder / LIBRARY)
+        self._vdso = self._prepare_vdso((uploaded or {}).get(VDSO))
         trial = self.clock("trial")
         trial.set(1.0, TEST_OFFSET_SECONDS, time.monotonic_ns())
         told = subprocess.run(  # noqa: S603  the nodes' own Python
@@ -261,54 +228,22 @@ class Clocks:
 
     def clock(self, node: str) -> Clock:
         """Return the clocks of a node, which are true so far."""
-        self._files.append(clock_file(self._library.parent, node))
+        self._files.append(clock_file(self._folder, node))
         return Clock(self._files[-1], may_skip=self._may_skip)
 
-    def _build_vdso(self) -> Mapping[str, str]:
-        """Build the substitute vDSO; return what a process needs in its environment. Only x86-64 has one."""
-        vdso, layout = self._library.with_name("clock-vdso.so"), self._library.with_name("clock-vdso.lds")
-        self._files += [vdso, layout]
+    def _prepare_vdso(self, uploaded: str | None) -> Mapping[str, str]:
+        """Write the substitute vDSO, and return what a process needs in its environment."""
+        vdso = Path(uploaded or self._folder / VDSO)
         with suppress(OSError):  # a Go server is then refused, because it is not seen to read its clock
-            if platform.machine() == "x86_64":
-                layout.write_text(VDSO_LAYOUT, encoding="ascii")
-                kernel = f"-DKERNEL_CLOCK_GETTIME={_kernel_clock_gettime()}"
-                _compile(vdso, VDSO, (*VDSO_FLAGS, kernel, "-T", str(layout)))
-                return {"SPLITBRAIN_CLOCK_VDSO": str(vdso)}
+            vdso.write_bytes(fitted_to_kernel(vdso.read_bytes() if uploaded else build(VDSO)))
+            return {"SPLITBRAIN_CLOCK_VDSO": str(vdso)}
         return {}
 
     def environment(self, clock: Clock) -> Mapping[str, str]:
         """Return what a process needs in its environment to have these clocks."""
-        return {"LD_PRELOAD": str(self._library), "SPLITBRAIN_CLOCK": str(clock.path), **self._vdso}
+        return {"LD_PRELOAD": self._preloaded, "SPLITBRAIN_CLOCK": str(clock.path), **self._vdso}
 
     def remove(self) -> None:
         """Delete all files."""
         for path in self._files:
             path.unlink(missing_ok=True)
-
-
-def _kernel_clock_gettime() -> int:
-    """Return the offset of `clock_gettime` in the kernel's vDSO. Raises OSError if there is none."""
-    function = ctypes.CDLL("linux-vdso.so.1", os.RTLD_NOLOAD)["__vdso_clock_gettime"]
-    getauxval = ctypes.CDLL(None).getauxval
-    getauxval.restype = ctypes.c_ulong
-    return int((ctypes.cast(function, ctypes.c_void_p).value or 0) - getauxval(AT_SYSINFO_EHDR))
-
-
-def _compile(library: Path, sources: Sequence[str], flags: Sequence[str] = ()) -> None:
-    compiler = next(filter(None, map(shutil.which, COMPILERS)), None)
-    if compiler is None:
-        raise OSError(
-            "Clock faults are not available on this host: they need a C compiler (cc), and none is installed."
-        )
-    done = subprocess.run(  # noqa: S603  a compiler, and our own source
-        [compiler, *FLAGS, "-o", str(library), "-x", "c", "-", *flags],
-        input=b"".join(pkgutil.get_data(__package__, each) or b"" for each in sources),
-        capture_output=True,
-        check=False,
-    )
-    if done.returncode:
-        said = done.stderr.decode(errors="replace").strip().partition("\n")[0]
-        raise OSError(
-            f"Clock faults are not available on this host: {compiler} failed to build the clock library: "
-            f"{said}."
-        )

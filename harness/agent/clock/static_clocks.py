@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from .. import process_tree
-from .process_clocks import AT_SYSINFO_EHDR
+from .library import AT_SYSINFO_EHDR
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -309,4 +309,6 @@ def find_firewall(name: str, journal: UndoJournal) -> Firewall:
             problems.append(str(error))
         else:
             return firewall
+    if all("is not installed" in problem for problem in problems):
+        problems.append("Install the package nftables.")
     raise OSError(f"Links can't be cut here. {' '.join(problems)}")

@@ -43,6 +43,8 @@ if TYPE_CHECKING:
 CLIENTS = "clients"
 """The name that stands for all clients as one end of a link."""
 
+NEED_THE_QUEUE = frozenset({"delay", "hold", "strike"})
+"""For these capabilities, a server's packets have to pass through the agent."""
 LINK_CAPABILITIES = frozenset({"cut", "hold", "loss", "duplicate", "delay", "reorder", "strike"})
 """What `LinkPolicy.capabilities` can ask of a backend."""
 

@@ -5,6 +5,9 @@ packets it hit; our probes are not counted. `lift` returns that evidence.
 
 A one-way cut lets TCP segments without data through. Dropping the acknowledgements too would stall the other
 direction, and the cut would not be one-way.
+
+Servers that share a host have an agent each, and faults treat their links alike (`faults/shared_hosts.py`).
+The first of them stands for the host, so that no packet is lost or delayed twice.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from .delay import DelayedLink
 from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
 from .host_links import EVERYWHERE
 from .lapses import Lapses
-from .link_policy import CLIENTS, LINK_CAPABILITIES, NO_POLICY, LinkPolicy, combine
+from .link_policy import CLIENTS, LINK_CAPABILITIES, NEED_THE_QUEUE, NO_POLICY, LinkPolicy, combine
 from .links import Links
 from .packet_queue import WHOLE_PACKET, Packet, PacketQueue
 from .strikes import evidence_of
@@ -32,18 +35,19 @@ if TYPE_CHECKING:
     from ..event_loop import Loop
 
 NEEDS = "that needs root or sudo for any command, iptables and a kernel with NFQUEUE"
-NEED_THE_QUEUE = frozenset({"delay", "hold", "strike"})
 TCP_HEADER_WORDS = range(5, 16)
 
 
 class ServerLinks(Links):
-    """The links of this host's one node. `addresses` has each node's address, server port and probe port."""
+    """The links of an agent's one node. `addresses` has each node's address, server port and probe port."""
 
     def __init__(
         self, addresses: Mapping[str, tuple[str, int, int]], node: str, folder: Path, loop: Loop
     ) -> None:
         self._addresses = addresses
-        self._peers = {host: peer for peer, (host, _, _) in addresses.items()}
+        self._peers = {host: peer for peer, (host, _, _) in reversed([*addresses.items()])}
+        self._neighbours = [peer for peer in addresses if addresses[peer][0] == addresses[node][0]]
+        """All nodes of this host."""
         self._node = node
         self._loop = loop
         self._name = name_for(folder)
@@ -184,8 +188,9 @@ class ServerLinks(Links):
         """Yield the rules of all links. `of_link` gets a link, and a rule that matches its packets."""
         yield from sparing_ssh()
         for host, peer in self._peers.items():
-            yield from of_link((peer, self._node), Rule(host))
-            yield from of_link((self._node, peer), Rule(host, leaving=True))
+            if self._node == self._neighbours[0]:
+                yield from of_link((peer, self._node), Rule(host))
+                yield from of_link((self._node, peer), Rule(host, leaving=True))
             # What is left for the rules below comes from clients.
             yield from (Rule(host, action="accept"), Rule(host, action="accept", leaving=True))
         if port := self._addresses[self._node][1]:
@@ -197,8 +202,8 @@ class ServerLinks(Links):
         if not policy.impairs or (match.leaving and CLIENTS not in link):
             return
         drops = [match._replace(loss=1.0 if policy.cut else policy.loss)] if policy.cut or policy.loss else []
-        if CLIENTS not in link:
-            probes = match._replace(protocol="udp", port=self._addresses[self._node][2], counter="")
+        for node in () if CLIENTS in link else self._neighbours:
+            probes = match._replace(protocol="udp", port=self._addresses[node][2], counter="")
             yield from (probes._replace(loss=drop.loss) for drop in drops)
             yield probes._replace(action="accept")
         if policy.cut and not self._policy(link[::-1]).cut:

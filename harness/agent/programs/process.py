@@ -12,9 +12,7 @@ from __future__ import annotations
 
 import os
 import signal
-import zipfile
 from collections import deque
-from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -75,27 +73,10 @@ def deploy(site: Site) -> tuple[Network, Mapping[str, NodeProcess]]:
     network.probed = lambda src, node, number: site.tell({"probed": {"node": node, "src": src, "id": number}})
     devices = site.equip({name: Path(site.directory, name, DISK) for name in site.launches}, network)
     for name, launch in site.launches.items():
-        if config["is_shipped"]:
-            launch["start"][0] = _executable(site, Path(launch["start"][0]))
         programs[name] = network.nodes[name] = ProgramProcess(site, launch, devices[name], network, clients)
     if site.addresses is not None:
         network.span(Relay(loop, site.addresses, programs, config["token"], network.relayed), config["names"])
     return network, programs
-
-
-def _executable(site: Site, original: Path) -> str:
-    """Return the host's program if it equals ours, since it may need files beside it. Else extract ours."""
-    with zipfile.ZipFile(site.archive) as archive:
-        names = [name for name in archive.namelist() if name.startswith("extensions/")]
-        files = [name for name in names if not name.endswith("/") and name != "extensions/__init__.py"]
-        with suppress(OSError):
-            theirs = [(original.parent / name.removeprefix("extensions/")).read_bytes() for name in files]
-            if theirs == [archive.read(name) for name in files]:
-                return str(original)
-        archive.extractall(site.folder, names)
-    copy = site.folder / "extensions" / original.name
-    copy.chmod(0o700)
-    return str(copy)
 
 
 class _Pipe(JsonPipe):

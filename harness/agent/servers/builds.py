@@ -64,14 +64,14 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
     environment = {"PATH": os.pathsep.join([path, *SBIN]), **_own_variables(server), **server["environment"]}
     build = {**server, "environment": environment, "sandbox": [], "libdl": LIBDL}
     if "program" in server["build"]:
-        program = _named_program(Path(server["build"]["program"]), server["start"][0])
+        program = named_program(Path(server["build"]["program"]), server["start"][0])
         environment["PATH"] = os.pathsep.join([str(program.parent), environment["PATH"]])
         build |= {name: [str(program), *server[name][1:]] for name in ("start", "restart_command")}
         build["packages"] = {}
     _check_installed(build)
     name = build["start"][0]
     # A script that the adapter names by its path may start the server, whatever its arguments are.
-    if build["version_command"] is None and ("/" not in server["start"][0] or _is_binary(name)):
+    if build["version_command"] is None and ("/" not in server["start"][0] or is_binary(name)):
         build["version_command"] = _version_command(name)
     return build | {"program": {"path": shutil.which(name, path=environment["PATH"]) or name, "image": ""}}
 
@@ -126,7 +126,7 @@ def _version_order(folder: str) -> str:
     return re.sub(r"\d+", lambda number: number[0].zfill(20), folder)
 
 
-def _named_program(given: Path, usual: str) -> Path:
+def named_program(given: Path, usual: str) -> Path:
     """Return the program that `--program` names: itself, or the adapter's usual one in a folder."""
     name = Path(usual).name
     for each in (given, given / name, given / "bin" / name, given / "sbin" / name):
@@ -147,7 +147,7 @@ def _check_installed(build: Mapping[str, Any]) -> None:
             raise OSError(f"{program} is not installed; install {how}.")
 
 
-def _is_binary(path: str) -> bool:
+def is_binary(path: str) -> bool:
     try:
         with Path(path).open("rb") as file:
             return file.read(4) == b"\x7fELF"

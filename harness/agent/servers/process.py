@@ -27,11 +27,13 @@ from ..launch import Launch, LaunchError, Site
 from ..leftovers import OUTSIDE, UNDO
 from ..network.server_links import ServerLinks
 from ..node_process import Incarnation, NodeProcess, describe_exit
+from ..supplies.fit import misfit
 from .account import Account
 from .backtrace import backtrace
 from .builds import configure_builds, name_of
 from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
+from .executed import Executed
 from .launcher import COMMAND_TIMEOUT_SECONDS
 
 if TYPE_CHECKING:
@@ -39,6 +41,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
 
+LATER_LOOKS_SECONDS = (1.0, 5.0)
+"""When a server's processes are looked at again, after it came up: a script may start further ones."""
+MAX_PROGRAMS_TRIED = 20
 STRUCK_FOLDERS_SENT = 2
 MAX_KEPT_BYTES = 32 << 20
 """How much of the files of a server that did not come up is kept. The smallest come first."""
@@ -51,6 +56,10 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
     links, folder = ServerLinks(site.addresses, name, site.folder, site.loop), Path(launch["folder"])
     try:
         builds = configure_builds(launch, site.folder)
+        for build in builds:  # now, or an upgrade to a program for another machine would count as a crash
+            program = Path(build["program"]["path"])
+            if site.bundle and program.is_relative_to(site.bundle):
+                _check_fit(program, build)
         account = Account(builds[0]["user"], keeps_owner=builds[0]["keeps_owner"])
         folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
         (site.folder / OUTSIDE).symlink_to(folder.parent)
@@ -58,16 +67,22 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
         account.make_folder(folder)
         account.make_folder(Path(launch["home"]))
     except OSError as error:
-        raise LaunchError(str(error)) from error
+        raise LaunchError(str(error).replace(site.bundle, "")) from error
     process_tree.adopt_orphans()  # to reap them: PostgreSQL won't start while a zombie has its old pid
     devices = site.equip({name: folder}, links, folder.parent, ServerDevices)[name]
     assert isinstance(devices, ServerDevices)
     if "messages" in site.needs:
         links.open_tap(site.tell)
-    for path in folder.parent.glob("clock*"):
+    uploaded = [*Path(site.bundle).rglob("*"), Path(site.bundle)] if site.bundle else []
+    for path in (*folder.parent.glob("clock*"), *uploaded):
         account.give(path)
     configs = [{**build, **links.config(name)} for build in builds]
     return links, {name: ServerProcess(site, launch, devices, configs)}
+
+
+def _check_fit(program: Path, build: Mapping[str, Any]) -> None:
+    if why := misfit(program, build["environment"]):
+        raise OSError(why)
 
 
 class ServerProcess(NodeProcess):
@@ -86,6 +101,7 @@ class ServerProcess(NodeProcess):
         self._builds = builds
         self._build = self._started_build = 0
         self._versions: dict[int, str] = {}
+        self._executed = Executed(Path(launch["folder"]).parent, site.projects)
         self._terminated: Callable[[str], None] | None = None
         self._unhealthy = ""
         self._server_pid: int | None = None
@@ -168,8 +184,48 @@ class ServerProcess(NodeProcess):
             )
         self._was_up = True
         self.devices.came_up(time.time_ns())
-        version = self._versions.get(self._started_build, "")
-        self._site.tell({"program": {"node": self.name, **self._config["program"], "version": version}})
+        self._report_program(self.incarnation)
+        for seconds in LATER_LOOKS_SECONDS:
+            self._site.loop.after(seconds, partial(self._report_program, self.incarnation))
+
+    def _report_program(self, incarnation: Incarnation | None) -> None:
+        """Tell the controller what an incarnation executes. Uploaded files have their original paths."""
+        if incarnation is None or incarnation is not self.incarnation:
+            return
+        program, bundle = self._config["program"], self._site.bundle
+        report = {
+            "node": self.name,
+            "path": program["path"].removeprefix(bundle),
+            "image": program["image"],
+            "version": self._versions.get(self._started_build, ""),
+            "stage": ("old", "new")[self._started_build] if len(self._builds) > 1 else "",
+        }
+        if not program["image"]:  # which has a digest of its own
+            pids = process_tree.descendants(incarnation.pid)
+            files = self._executed.files_of(pids, program["path"])
+            report["digest"] = self._executed.listener_of(pids, self.launch["port"])
+            uploaded = {
+                path.removeprefix(bundle): files.pop(path)
+                for path in tuple(files)
+                if bundle and path.startswith(bundle)
+            }
+            report["executed"], report["uploaded"] = uploaded | files, sorted(uploaded.keys() - files.keys())
+        self._site.tell({"program": report})
+
+    def _advice_on_uploads(self, log: str) -> str:
+        """Return what a server that did not come up may have missed in its bundle."""
+        if not self._site.bundle:
+            return ""
+        named = (
+            file
+            for file in files_under(Path(self._site.bundle))
+            if file.name in log and os.access(file, os.X_OK)
+        )
+        reasons = (
+            misfit(file, self._config["environment"]) for file in itertools.islice(named, MAX_PROGRAMS_TRIED)
+        )
+        usual = 'If it misses a file of yours, have the adapter upload that, as with `ship = ["bin"]`.'
+        return f"\n{next(filter(None, reasons), usual)}"
 
     def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:
         """Refuse the run, with the command that failed."""
@@ -177,10 +233,10 @@ class ServerProcess(NodeProcess):
         self._failed = True
         command = f" Its command was:\n  {self.running}\n"
         if status == "exit status 0":
-            command += "The command has to stay in the foreground. "
+            command += "The command has to stay in the foreground. A service of systemd can't be tested. "
         told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
-        sentence = f"{self.name} did not come up: {status}.{command}{told}"
-        return {"refused": {"sentence": sentence, "blame": "user"}}
+        sentence = f"{self.name} did not come up: {status}.{command}{told}{self._advice_on_uploads(log)}"
+        return {"refused": {"sentence": sentence.replace(self._site.bundle, ""), "blame": "user"}}
 
     def left_behind(self) -> dict[str, Path]:
         """Return the folders of a server that did not come up: many servers log to a file of their own.
@@ -284,7 +340,7 @@ class ServerProcess(NodeProcess):
     def change_build(self, done: Callable[[dict[str, Any]], None], *, upgraded: bool) -> None:
         """Choose the build of the next start. Ask a running server to stop, and call `done` when it has."""
         self._build = int(upgraded and len(self._builds) > 1)  # a role with its own image is not upgraded
-        build = name_of(self._builds[self._build])
+        build = name_of(self._builds[self._build]).removeprefix(self._site.bundle)
         self.terminate(lambda outcome: done({"build": build, **outcome}), wait=True)
 
     def terminate(self, done: Callable[[dict[str, Any]], None], *, wait: bool) -> None:

@@ -1,7 +1,7 @@
 """The SSH backend: runs the nodes on several hosts, with one agent (`harness/agent`) on each.
 
 The controller logs in once to each host, uploads the agent, and then talks to it over the standard streams of
-that one command. The agent starts the nodes and carries out the faults. A host needs only Python.
+that one command. The agent starts the nodes and carries out the faults. A host needs only sshd.
 
 In reading order:
 
@@ -14,6 +14,12 @@ In reading order:
     paramiko_transport.py   its streams
     clocks.py               the offset of each host's clock, with error bounds
 
-`user_code.py` uploads the user's files, `failures.py` explains why a host is unusable, and `admin.py` checks
-and cleans hosts outside of runs.
+What is put on a host:
+
+    portable_python.py      this machine's Python, if the host has none
+    supplies.py, bundle.py  which of the user's files a run needs there
+    packages.py             what has to be installed
+    supplier.py             looks at the hosts, installs and uploads
+
+`failures.py` explains why a host is unusable, and `admin.py` checks and cleans hosts outside of runs.
 """

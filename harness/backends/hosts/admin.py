@@ -9,7 +9,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...agent.examine import reach
 from ...agent.time_limits import VARIABLE, stretched
@@ -18,12 +18,15 @@ from .failures import HostFailure, check_setup_factor
 from .logins import Logins
 from .remote import Host, HostIdentities
 from .ssh import find
+from .supplier import Supplier
+from .supplies import Supplies
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from .inventory import NamedHost
 
+KEEP_ALIVE_SECONDS = 10.0
 CLOCK_READINGS = 5
 """Clock readings per host. The one with the shortest round trip is used."""
 
@@ -35,6 +38,14 @@ class Report:
     told: Mapping[str, Any] = field(default_factory=dict)
     clock: Answer | None = None
     failure: HostFailure | None = None
+
+
+class PlannedTest(NamedTuple):
+    """What a run would ask of the hosts: its supplies, each node's host, and what its faults need."""
+
+    supplies: Supplies
+    homes: Mapping[str, str]
+    needs: Collection[str]
 
 
 def visit(
@@ -55,6 +66,7 @@ class _AdminTask:
         self.said: dict[str, dict[str, Any]] = {name: {} for name in self.hosts}
         self.clocks: dict[str, list[Answer]] = {name: [] for name in self.hosts}
         self._patience = patience
+        self._renewed = time.monotonic()
         self._folder = tempfile.TemporaryDirectory()
         self._selector = selectors.DefaultSelector()
         self.logins = Logins(
@@ -97,6 +109,14 @@ class _AdminTask:
         for key, mask in self._selector.select(0.1):
             key.data(mask)
 
+    def turn_and_renew(self) -> None:
+        """Take a turn, and keep the agents waiting while other hosts install packages."""
+        self.turn()
+        if time.monotonic() > self._renewed + KEEP_ALIVE_SECONDS:
+            self._renewed = time.monotonic()
+            for remote in self.logins.remotes.values():
+                remote.pipe.write({"lease": {"sent": time.monotonic_ns()}})
+
     def ask(self, questions: Mapping[str, dict[str, Any]], answered: Callable[[str], bool]) -> None:
         """Send requests to hosts, and wait until each has answered or timed out."""
         for name, question in questions.items():
@@ -116,32 +136,49 @@ def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
         }
 
 
-def check(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
-    """Check all hosts and their connectivity in parallel. Each step may take `patience` seconds."""
+def check(hosts: Sequence[Host], patience: float, test: PlannedTest | None = None) -> Mapping[str, Report]:
+    """Check all hosts and their connectivity in parallel. Each step may take `patience` seconds.
+
+    With a `test`, its supplies are put on the hosts as for a run, and a host that lacks some fails.
+    """
+    supplies, homes, needs = test or PlannedTest(Supplies(), {}, ())
+    supplier = Supplier(supplies, homes, needs, tries_clocks=True)
     with closing(_AdminTask(hosts, "examine", patience)) as task:
         failures = task.log_in()
         usable = [name for name in task.hosts if name not in failures]
         for count in range(1, CLOCK_READINGS + 1):
             questions = {name: {"lease": {"sent": time.monotonic_ns()}} for name in usable}
             task.ask(questions, lambda name, count=count: len(task.clocks[name]) == count)  # type: ignore[misc]
-        unreached = _connect(task, usable)
+        lacks = supplier.look(task.logins.remotes, task.turn_and_renew)
+        supplier.upload()
+        failures = task.logins.failures
+        usable = [name for name in task.hosts if name not in failures]
+        unreached = _connect(task, usable, supplier)
         met = HostIdentities()
         reports = {name: Report(failure=failure) for name, failure in failures.items()}
         for name in usable:
             examined = task.said[name]["examined"] | task.said[name].get("finished", {})
             clock = min(task.clocks[name], key=lambda answer: answer.margin, default=None)
             failure = _failure(task.hosts[name], examined, met, unreached.get(name, {}))
+            if name in lacks:
+                examined["packages"], failure = lacks[name].packages, failure or lacks[name].failure()
             reports[name] = Report(examined, clock, failure)
         return {name: reports[name] for name in task.hosts}
 
 
-def _connect(task: _AdminTask, usable: Sequence[str]) -> Mapping[str, Mapping[str, str]]:
+def _connect(task: _AdminTask, usable: Sequence[str], supplier: Supplier) -> Mapping[str, Mapping[str, str]]:
     """Have the hosts try their links and faults; return, by host, who can't connect to it and why."""
     places = {name: (task.hosts[name].address, task.said[name]["examined"]["port"]) for name in usable}
     places = {name: place for name, place in places.items() if place[1] is not None}
-    for request, answer in (("reach", "reached"), ("finish", "finished")):
-        questions = {name: {request: {"name": name, "places": places}} for name in places}
-        task.ask(questions, partial(task.has_said, answer))
+    task.ask(
+        {name: {"reach": {"name": name, "places": places}} for name in places},
+        partial(task.has_said, "reached"),
+    )
+    trials = {
+        name: {"finish": {"name": name, "places": places, "clock_files": supplier.site(name)["clock_files"]}}
+        for name in places
+    }
+    task.ask(trials, partial(task.has_said, "finished"))
     found = {"this machine": reach(places), **{name: task.said[name].get("reached", {}) for name in usable}}
     return {
         host: {name: why for name, reached in found.items() if (why := reached.get(host)) is not None}

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import hashlib
 from collections import Counter, deque
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from ...agent.archive import build_archive
@@ -17,6 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from .failures import HostFailure
+    from .portable_python import PortablePython
 
 MAX_LOGINS_PER_JUMP_HOST = 5
 """Concurrent logins through one jump host. Its sshd drops any excess (MaxStartups)."""
@@ -44,7 +47,6 @@ class Logins:
     ended: Callable[[str], None]
     siblings: Sequence[Path] = ()
     first: Callable[[Host], dict[str, Any]] | None = None
-    uploads: Mapping[str, Path] | None = None
     wants_sudo: bool = False
     """Whether the agents of remote hosts try to get privileges (`agent/privileges.py`)."""
 
@@ -54,19 +56,34 @@ class Logins:
         self._waiting, folder = deque(self.hosts), self.folder
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            path = build_archive(folder / "agent.pyz", self.source, self.siblings, self.uploads)
+            path = build_archive(folder / "agent.pyz", self.source, self.siblings)
             self.archive = path.read_bytes()
             path.unlink()
         except OSError as error:
             raise HarnessError(f"The folder {folder} can't be written: {error.strerror}.") from error
         self.digest = hashlib.sha256(self.archive).hexdigest()
 
+    @cached_property
+    def python(self) -> Future[PortablePython]:
+        """Our Python, for hosts without one. A thread packs it, since other hosts don't wait that long."""
+        from .portable_python import portable_python  # noqa: PLC0415  most hosts have their own
+
+        packer = ThreadPoolExecutor(1)
+        packed = packer.submit(portable_python)
+        packer.shutdown(wait=False)
+        return packed
+
     def advance(self) -> bool:
         """Start queued logins and time out slow ones; return whether any is still pending."""
         under_way = [each for each in self.remotes.values() if each.step and each.failure is None]
         busy = Counter(each.host.jump for each in under_way if each.step == "login")
         for host in tuple(self._waiting):
-            if not host.jump or busy[host.jump] < MAX_LOGINS_PER_JUMP_HOST:
+            first = self.remotes.get(host.shares)
+            if first is not None and first.failure:
+                self._waiting.remove(host)
+            elif host.shares and (first is None or first.step):
+                continue  # it will find what was uploaded for the first agent
+            elif not host.jump or busy[host.jump] < MAX_LOGINS_PER_JUMP_HOST:
                 busy[host.jump] += 1
                 self._waiting.remove(host)
                 self.remotes[host.name] = Remote(host, self)

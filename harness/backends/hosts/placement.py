@@ -21,12 +21,14 @@ from ..parts import Placement
 from .clocks import Answer, read_answer, whole_run
 from .failures import no_response, refuse
 from .logins import Logins
+from .packages import refuse_lacking
 from .remote import Host, HostIdentities, Remote
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ...plugins.registry import Shipment
+    from .supplier import Supplier
 
 STEP_SECONDS = 30.0
 """The timeout of each setup step: login, upload and port reservation.
@@ -62,6 +64,7 @@ class Hosts(Placement):
         self._run = run
         self._patience = patience
         self._logins: Logins | None = None
+        self._supplier: Supplier | None = None
         self._met = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
@@ -83,6 +86,10 @@ class Hosts(Placement):
 
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
         cluster = self.cluster
+        if self.supplies is not None:
+            from .supplier import Supplier  # noqa: PLC0415  hosts that are made of this machine need none
+
+            self._supplier = Supplier(self.supplies, self.homes, cluster.needs)
         self._logins = Logins(
             list(self._hosts.values()),
             run=self._run,
@@ -95,18 +102,35 @@ class Hosts(Placement):
             patience=self._patience,
             heard=self._heard,
             ended=self._ended,
-            uploads=self.user_code.uploads if self.user_code else None,
             wants_sudo=not NEED_PRIVILEGES.isdisjoint(cluster.needs),
         )
         while self._logins.advance():
             cluster.turn(0.1)
+        if self._supplier is not None:
+            self._supply(self._supplier, self._logins)
         if self._logins.failures:
             raise refuse(self._logins.failures)
         for node, launch in cluster.launches.items():
             client, peer = self._ports[node]
             # A server has a port of its own for clients, and needs the second one for probes.
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
-        return {"addresses": self.addresses, "user_code": self.user_code and self.user_code.order}
+        return {"addresses": self.addresses}
+
+    def _supply(self, supplier: Supplier, logins: Logins) -> None:
+        """Equip the hosts, unless one has failed. Raises UsageError with all that they lack."""
+        if logins.failures:
+            return
+        lacks = supplier.look(logins.remotes, lambda: self.cluster.turn(0.1))
+        if logins.failures:
+            return
+        if lacks:
+            raise refuse_lacking(lacks)
+        supplier.upload()
+        # An agent that is busy renews its own lease.
+        self._lease_began = dict.fromkeys(self._lease_began, self.cluster.clock())
+
+    def site_of(self, host: str) -> Mapping[str, Any]:
+        return super().site_of(host) if self._supplier is None else self._supplier.site(host)
 
     @property
     def _remotes(self) -> Mapping[str, Remote]:
@@ -218,7 +242,7 @@ class Hosts(Placement):
                 "The hosts heard nothing from it, and so have stopped their nodes."
             )
             self.cluster.events.append(Aborted(sentence))
-        self.cluster.events.append(HostLost(host, nodes, why))
+        self.cluster.events.append(HostLost(self._hosts[host].machine, nodes, why))
         self.cluster.listening.update(dict.fromkeys(nodes))
         self.cluster.orders.lost(host)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import platform
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,19 +17,24 @@ from .failures import HostFailure, no_response, same_host
 from .inventory import PORTS
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
     from .logins import Logins
     from .transport import Transport
 
 
 FIND_PYTHON = (
     "for python in python3 python3.14 python3.13 python3.12 python3.11; do "
-    'found=$("$python" -I -S -c "import sys; sys.version_info < (3, 11) or print(sys.executable)" '
-    '2>/dev/null); test -n "$found" && exec "$found" -I -S -c "$0" "$1"; done; '
-    """echo "{\\"unfit\\": {\\"step\\": \\"python\\", \\"why\\": \\"$(python3 -V 2>&1)\\"}}" """
+    'found=$("$python" -I -S -c "import sys, _ctypes; sys.version_info < (3, 11) or print(sys.executable)" '
+    '2>/dev/null); test -n "$found" && break; done; '
+    """test -n "$found" || { printf '\\n{"bare": "%s"}\\n' "$(uname -sm)"; """
+    'read -r size && eval "$(head -c "$size")"; }; '
+    """test -n "$found" && printf '\\n{"python": {}}\\n' && exec "$found" -I -S -c "$0" "$1" """
 )
-"""A shell script that runs the code in `$0`, given `$1`, with the first Python that is new enough.
+"""A shell script that runs the code in `$0`, given `$1`, with the first Python that is new enough and whole.
 
-A candidate may be a slow wrapper script that searches for the real Python, so each is started only once.
+A candidate may be a slow wrapper script that searches for the real Python, so each is started only once. If
+there is none, it asks for the script that receives ours (`portable_python.py`).
 """
 
 LOADER = (
@@ -54,6 +61,18 @@ class Host:
     """The jump host, if any. It accepts a limited number of concurrent logins."""
     is_remote: bool = False
     """Whether the user named it. The other hosts are made of this machine."""
+    shares: str = ""
+    """Each server has an agent of its own. For a further one on a host, this is that host's name."""
+
+    @property
+    def machine(self) -> str:
+        """The name by which the user knows it."""
+        return self.shares or self.name
+
+
+def announce(host: str, activity: str) -> None:
+    """Tell the user what is being put on a host."""
+    print(f"{host}: {activity}", file=sys.stderr)  # noqa: T201  it may take minutes
 
 
 class HostIdentities:
@@ -69,9 +88,9 @@ class HostIdentities:
         """
         machine, folder = identity
         for mark in (host.address, folder):
-            other = self._names.setdefault((machine, mark), host.name)
-            if other != host.name:
-                return same_host(other)
+            first_name = self._names.setdefault((machine, mark), host.machine)
+            if first_name != host.machine:
+                return same_host(first_name)
         return None
 
 
@@ -95,7 +114,11 @@ class Remote:
         self.ended = False
         self.failure: HostFailure | None = None
         self.step = "login"
-        """The pending step: the login, the `upload`, the `ports`, or none."""
+        """The pending step: the `login`, `python`, an `upload`, the `ports`, the `packages`, or none."""
+        self.answer: Mapping[str, Any] = {}
+        """The agent's answer to the last order of `ask`."""
+        self._awaits_python = False
+        self._python_pieces: Iterator[bytes] | None = None
         name, self._logins, self._since = host.name.rpartition("/")[2], logins, logins.clock()
         self._log = logins.folder / f"{name}.log"
         timeout = round(stretched(bootstrap.INPUT_TIMEOUT_SECONDS))
@@ -111,7 +134,13 @@ class Remote:
             "timeout": timeout,
             "environment": {time_limits.VARIABLE: str(time_limits.setup_factor())},
         }
-        self._bootstrap(sudo=logins.wants_sudo and host.is_remote)
+
+    def ask(self, step: str, order: Mapping[str, Any]) -> None:
+        """Give the agent's depot an order. `step` is pending until `answer` has come."""
+        self._reached(step)
+        self.pipe.write({"supply": order})
+        if self.ended:
+            self._end()
 
     def _bootstrap(self, **more: object) -> None:
         text = Path(bootstrap.__file__).read_text(encoding="utf-8") + "\nmain()\n"
@@ -119,8 +148,11 @@ class Remote:
         self.pipe.write({**self._order, **more})
 
     def _receive(self, message: dict[str, Any]) -> None:
-        if "again" in message:
-            self._bootstrap(login=message["again"])
+        if message.keys() & {"bare", "next_piece", "python", "again"}:
+            self._start_python(message)
+        elif message.keys() & {"supplying", "supplied"}:
+            self.answer = message.get("supplied", self.answer)
+            self._reached("" if "supplied" in message else self.step)
         elif "booted" in message:
             self._reached("upload")
             if not message["booted"]["have"]:
@@ -139,19 +171,59 @@ class Remote:
                 self._reached("")
             self._logins.heard(self.host.name, message)
 
+    def _start_python(self, message: Mapping[str, Any]) -> None:
+        """Answer the login's shell, which may have to be sent a Python, or to start it again under sudo."""
+        self._reached("python")
+        if "python" in message:
+            self._bootstrap(sudo=self._logins.wants_sudo and self.host.is_remote)
+        elif "again" in message:
+            self._bootstrap(login=message["again"])
+        elif "next_piece" in message:
+            if self._python_pieces is None:
+                pieces = self._logins.python.result().pieces
+                announce(self.host.name, f"uploading Python ({sum(map(len, pieces)) / 1e6:.1f} MB)")
+                self._python_pieces = iter(pieces)
+            self.pipe.send(next(self._python_pieces, b""))
+        elif message["bare"] == (here := f"{platform.system()} {platform.machine()}"):
+            self._awaits_python = True
+        else:
+            self._lacks_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
+
+    def _offer_python(self) -> None:
+        self._reached("python")  # it is not the host that takes long
+        if self._logins.python.done():
+            self._awaits_python = False
+            try:
+                python = self._logins.python.result()
+            except OSError as error:
+                self._lacks_python(str(error))
+            else:
+                script = python.receiver(self.host.folder, round(2 * stretched(self._logins.patience)))
+                self.pipe.send(b"%d\n%b" % (len(script), script))
+
+    def _lacks_python(self, obstacle: str) -> None:
+        why = f"it has no Python 3.11, and this machine's can't be uploaded: {obstacle}"
+        self.failure = HostFailure("python", why, ADVICE["python"])
+
     def _reached(self, step: str) -> None:
         self.step = step
         self._since = self._logins.clock()
 
     def look(self) -> None:
-        """Fail the host if its current step has timed out."""
+        """Go on once our Python is packed, and fail the host if its current step has timed out."""
+        if self._awaits_python:
+            self._offer_python()
         waited, patience = self._logins.clock() - self._since, stretched(self._logins.patience)
         if self.step and self.failure is None and waited > patience * SECOND:
             self.failure = no_response(self.step, patience)
 
     def _end(self) -> None:
         self.ended = True
-        if self.step and self.failure is None:
+        is_deploying = bool(self.answer) or (self.step == "python" and self._python_pieces is not None)
+        if self.step and self.failure is None and is_deploying:
+            why = ": ".join(filter(None, ("the connection broke", self.last_words().rpartition("\n")[2])))
+            self.failure = HostFailure(self.step, why, "Try again.", passing=True)
+        elif self.step and self.failure is None:
             self.failure = self.host.transport.failure(
                 self._log.read_text(encoding="utf-8", errors="replace")
             )

@@ -25,6 +25,7 @@ from __future__ import annotations
 
 import shlex
 import socket
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...errors import UsageError
@@ -52,6 +53,15 @@ def reach(hosts: Sequence[NamedHost]) -> list[Host]:
     return found
 
 
+def reach_for_each(nodes: Sequence[str], hosts: Sequence[NamedHost]) -> list[Host]:
+    """Return a login for each node, on the hosts in turn. It raises what `reach` does."""
+    logins = reach(hosts)
+    while waiting := nodes[len(logins) :]:
+        further = zip(waiting, reach(hosts[: len(waiting)]), strict=False)
+        logins += [replace(host, name=f"{host.name}+{node}", shares=host.name) for node, host in further]
+    return logins
+
+
 def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, HostFailure]]:
     """Return the hosts that can be tried, and why the others can't.
 
@@ -76,6 +86,8 @@ def _host(config: SshConfig) -> Host:
     named = config.named
     first, last = named.ports.split("-")
     address = named.address or _address(config)
+    if ":" in address:
+        raise HostError(_needs_ipv4(address))
     return Host(
         named.name,
         _transport(config),
@@ -110,12 +122,26 @@ def _address(config: SshConfig) -> str:
         return str(socket.getaddrinfo(name, None, socket.AF_INET, socket.SOCK_STREAM)[0][4][0])
     except (socket.gaierror, UnicodeError) as error:
         failure = no_name(name)
-        if config.jump:
+        if _has_ipv6(name):
+            failure = _needs_ipv4(name)
+        elif config.jump:
             advice = "Give the address at which its nodes can be reached: address=IP."
             failure = HostFailure("address", f"{name} can't be resolved from this machine", advice)
         elif getattr(error, "errno", None) == socket.EAI_AGAIN:
             failure = failure._replace(why=f"{name} can't be looked up at the moment", passing=True)
         raise HostError(failure) from error
+
+
+def _has_ipv6(name: str) -> bool:
+    try:
+        return bool(socket.getaddrinfo(name, None, socket.AF_INET6))
+    except (socket.gaierror, UnicodeError):
+        return False
+
+
+def _needs_ipv4(name: str) -> HostFailure:
+    why = f"{name} is reached only over IPv6, and nodes and their faults need IPv4"
+    return HostFailure("address", why, "Give the host an IPv4 address too, and name that with address=IP.")
 
 
 class OpenSsh(CommandTransport):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import shutil
 import tempfile
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +24,7 @@ from ...runner.unfinished import with_what_was_recorded
 from ...spec.find_code import find_code, with_references
 from ...spec.record import RunRecord, stored_record, write_record
 from ...store.directory import RunDirectory
-from ...support.server_settings import PROGRAM
+from ...support.server_settings import PROGRAM, UPGRADE_TO
 from ...support.subcommand import Subcommand
 from .tree import Tree, file_of, other_revisions
 
@@ -83,10 +85,10 @@ def real_revisions(directory: RunDirectory, command: str | None) -> Iterator[Rea
     record = stored_record(directory)
     spec = find_code(record.spec, [replace(file, built=file.program) for file in record.code], directory.path)
     adapter = file_of(spec.system)
-    if spec.endpoints or spec.hosts or spec.is_of_compose_project:
+    if spec.endpoints or spec.is_of_compose_project:
         raise UsageError(
-            f"{directory.path} ran on a running system, SSH hosts or a compose project, where splitbrain "
-            "can't install another revision. Find the failure on this machine, and name that run."
+            f"{directory.path} ran on a running system or a compose project, where splitbrain "
+            "can't install another revision. Find the failure with an adapter, and name that run."
         )
     if adapter is not None and run_with_copy(adapter):
         raise UsageError(
@@ -94,12 +96,32 @@ def real_revisions(directory: RunDirectory, command: str | None) -> Iterator[Rea
         )
     with other_revisions(spec) as (tree, _):
         assert adapter is not None
-        own = build_command_of(registry.find("systems", spec.system).value)
-        how = (command, tree.path) if command else own and (own[0], tree.place_of(own[1].parent))
+        declared = build_command_of(registry.find("systems", spec.system).value)
+        how = (
+            (command, tree.path) if command else declared and (declared[0], tree.place_of(declared[1].parent))
+        )
         if how is None:
             _refuse_unbuilt(record, adapter, tree.top)
         moved = replace(record, spec=_in_tree(spec, tree), code=(), outcome=None)
-        yield RealRevisions(tree, moved, adapter, how)
+        with _path_in(tree):
+            yield RealRevisions(tree, moved, adapter, how)
+
+
+@contextmanager
+def _path_in(tree: Tree) -> Iterator[None]:
+    """Let the PATH find each revision's programs before those that were built in the user's checkout."""
+    path = os.environ.get("PATH", os.defpath)
+    folders = [
+        (str(tree.place_of(Path(folder).resolve())), folder)
+        if Path(folder).resolve().is_relative_to(tree.top)
+        else (folder,)
+        for folder in path.split(os.pathsep)
+    ]
+    os.environ["PATH"] = os.pathsep.join(chain(*folders))
+    try:
+        yield
+    finally:
+        os.environ["PATH"] = path
 
 
 def _in_tree(spec: RunSpec, tree: Tree) -> RunSpec:
@@ -108,8 +130,12 @@ def _in_tree(spec: RunSpec, tree: Tree) -> RunSpec:
         # A workload or a fault that Git doesn't know is part of the test, and stays as it is.
         return str(tree.place_of(path) if path == file_of(spec.system) or is_tracked(path) else path)
 
-    program = spec.settings.get(PROGRAM)
-    settings = {**spec.settings, PROGRAM: str(tree.place_of(Path(program)))} if program else spec.settings
+    # In a test of an upgrade to the repository's program, the old version stays too.
+    upgrade = Path(spec.settings.get(UPGRADE_TO, ""))
+    built = UPGRADE_TO if upgrade.is_relative_to(tree.top) else PROGRAM
+    settings = dict(spec.settings)
+    if built in settings:
+        settings[built] = str(tree.place_of(Path(settings[built])))
     return replace(with_references(spec, moved), settings=settings)
 
 

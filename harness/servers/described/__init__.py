@@ -28,7 +28,7 @@ WORKLOADS = {
 """What a file can run, by the operations that it has."""
 ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
-    *("image", "upgrade_to", "clients_use", "compose", "one_leader_per_term"),
+    *("image", "upgrade_to", "clients_use", "compose", "one_leader_per_term", "ship"),
     *("workloads", "takes", "promises", "tolerates", "recovery", "startup", "variations"),
 )
 """Fields of the file that are class attributes of `Servers` under the same name."""

@@ -123,6 +123,7 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     path: tuple[str, ...] | None = None
     upgrade_to: str | None = None
     build: str | None = None
+    ship: str | tuple[str, ...] | None = None
     workloads: tuple[str, ...] | None = None
     takes: str | tuple[str, ...] | None = None
     promises: tuple[str, ...] | None = None

@@ -1,0 +1,87 @@
+"""Finds out which files the processes of a server execute, whatever script has started them.
+
+They are each process's binary, the scripts and archives among its arguments, and the libraries that it has
+loaded from the user's own folders. Modules that an interpreter imports are not seen, nor is a process that
+has ended before the look.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import stat
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+CODE_SUFFIXES = (".jar", ".war", ".dll", ".py", ".pyz", ".js", ".mjs", ".rb", ".pl", ".php", ".sh", ".wasm")
+TCP_LISTEN = "0A"
+
+
+class Executed:
+    """Looks at the processes of one node. The files in `node_folder` are made for it, and don't count."""
+
+    def __init__(self, node_folder: Path, user_folders: Sequence[str]) -> None:
+        self._node_folder = node_folder
+        self._user_folders = tuple(f"{folder}/" for folder in user_folders)
+        self._digests: dict[tuple[int, ...], str] = {}
+
+    def files_of(self, pids: Sequence[int], program: str) -> dict[str, str]:
+        """Return the digests of what some processes execute, and of the program that began them, by path."""
+        sources = {os.path.realpath(program): Path(program)}
+        for pid in pids:
+            with suppress(OSError):  # it has ended, or hides from us
+                sources.update(self._sources(Path(f"/proc/{pid}")))
+        return {
+            path: digest
+            for path, source in sources.items()
+            if not Path(path).is_relative_to(self._node_folder) and (digest := self._digest(source))
+        }
+
+    def listener_of(self, pids: Sequence[int], port: int) -> str:
+        """Return the digest of the binary that listens on a port, or "" if none is seen to."""
+        sockets = set(_listening_sockets(port))
+        for pid in pids:
+            with suppress(OSError):
+                if any(
+                    descriptor.readlink().name in sockets for descriptor in Path(f"/proc/{pid}/fd").iterdir()
+                ):
+                    return self._digest(Path(f"/proc/{pid}/exe"))
+        return ""
+
+    def _sources(self, process: Path) -> Iterator[tuple[str, Path]]:
+        """Yield the path of each file, and where to read it: the kernel keeps a binary that was replaced."""
+        arguments = os.fsdecode((process / "cmdline").read_bytes()).split("\0")
+        if any(argument.endswith("/agent.pyz") for argument in arguments):
+            return  # a fork of the launcher
+        if arguments[0].startswith("/") and not os.access(process / "exe", os.F_OK):
+            yield arguments[0], Path(arguments[0])
+        for word in (word for argument in arguments[1:] for word in argument.split(os.pathsep)):
+            if word.endswith(CODE_SUFFIXES):
+                yield os.path.realpath(process / "cwd" / word), process / "cwd" / word
+        yield str((process / "exe").readlink()).removesuffix(" (deleted)"), process / "exe"
+        for line in (process / "maps").read_bytes().splitlines() if self._user_folders else ():
+            _, rights, *_, path = os.fsdecode(line).split(maxsplit=5)
+            if "x" in rights and path.startswith(self._user_folders):
+                yield path, Path(path)
+
+    def _digest(self, source: Path) -> str:
+        with suppress(OSError):
+            status = source.stat()
+            key = status.st_dev, status.st_ino, status.st_ctime_ns
+            if key not in self._digests and stat.S_ISREG(status.st_mode):
+                with source.open("rb") as file:
+                    self._digests[key] = hashlib.file_digest(file, "sha256").hexdigest()
+            return self._digests.get(key, "")
+        return ""
+
+
+def _listening_sockets(port: int) -> Iterator[str]:
+    for table in ("tcp", "tcp6"):
+        with suppress(OSError):
+            for fields in map(str.split, Path("/proc/net", table).read_text(encoding="ascii").splitlines()):
+                if fields[1].endswith(f":{port:04X}") and fields[3] == TCP_LISTEN:
+                    yield f"socket:[{fields[9]}]"

@@ -1,0 +1,107 @@
+"""Carries out the orders by which the controller looks at a host, installs packages and uploads files.
+
+    {"supply": {verb: {arguments}}}  ->  {"supplied": {results}}
+                                         or {"supplied": {"error": text, "full": bool}}
+
+A verb is a public method of `Depot`. During a long one, the agent says {"supplying": {}} each second.
+"""
+
+from __future__ import annotations
+
+import errno
+import glob
+import os
+import platform
+import shutil
+import sys
+import time
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..servers.builds import SBIN, search_path
+from .bundle import HostBundle
+from .packages import install_packages, package_manager
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+SIGN_OF_LIFE_SECONDS = 1.0
+MAX_LISTED_FILES = 20_000
+
+
+class Depot:
+    """The supplies of the run in the folder `run`. `tell` writes to the controller, and `renew` buys time."""
+
+    _bundle: HostBundle
+
+    def __init__(
+        self, run: Path, tell: Callable[[dict[str, Any]], None], renew: Callable[[], object]
+    ) -> None:
+        self._run, self._tell, self._renew = run, tell, renew
+        self._last_sign = 0.0
+
+    def answer(self, order: Mapping[str, Any]) -> dict[str, Any]:
+        """Carry out an order, and return its answer."""
+        self._show_life()
+        ((verb, arguments),) = order.items()
+        try:
+            return {"supplied": getattr(self, verb)(**arguments)}
+        except OSError as error:
+            why = ": ".join(str(part) for part in (error.filename, error.strerror or error) if part)
+            return {"supplied": {"error": why, "full": error.errno in (errno.ENOSPC, errno.EDQUOT)}}
+
+    def _show_life(self) -> None:
+        if time.monotonic() - self._last_sign >= SIGN_OF_LIFE_SECONDS:
+            self._last_sign = time.monotonic()
+            self._renew()
+            self._tell({"supplying": {}})
+
+    def look(
+        self, programs: Sequence[str], path: Sequence[str], copies: Mapping[str, Sequence[str]]
+    ) -> dict[str, Any]:
+        """Say which programs or files are missing. `path` is the adapter's.
+
+        `copies` has folders, each with some files. If the host has one of those, the folder is listed.
+        """
+        folders = os.pathsep.join([search_path(path, os.environ.get("PATH", os.defpath), glob.glob), *SBIN])
+        copied = [folder for folder, files in copies.items() if any(map(os.path.isfile, files))]
+        return {
+            "machine": platform.machine(),
+            "python": sys.executable,
+            "manager": package_manager(),
+            "is_root": os.geteuid() == 0,
+            "missing": [
+                name
+                for name in programs
+                if not (os.access(name, os.F_OK) if "/" in name else shutil.which(name, path=folders))
+            ],
+            "copies": dict(islice(_sizes_under(copied), MAX_LISTED_FILES)),
+        }
+
+    def install(self, packages: Sequence[str]) -> dict[str, Any]:
+        """Install packages."""
+        install_packages(packages, self._show_life)
+        return {}
+
+    def lay_out(self, *, for_another_user: bool, **contents: Any) -> dict[str, Any]:
+        """Begin the run's bundle. Say where it is, and the digests of the files that have to be sent."""
+        self._bundle = HostBundle(self._run, self._show_life, for_another_user=for_another_user)
+        return {"place": str(self._bundle.place), "wanted": self._bundle.lay_out(**contents)}
+
+    def receive(self, pieces: Sequence[tuple[str, str]]) -> dict[str, Any]:
+        """Take pieces of files, each with its file's digest."""
+        for digest, data in pieces:
+            self._bundle.receive(digest, data)
+        return {}
+
+
+def _sizes_under(folders: Sequence[str]) -> Iterator[tuple[str, int]]:
+    """Yield the files in some folders, the nearest first. Hidden folders are left out."""
+    waiting = [Path(folder) for folder in folders]
+    for folder in waiting:
+        for entry in folder.glob("*"):
+            if os.path.isfile(entry):  # noqa: PTH113  unlike Path's, it never raises
+                yield str(entry), entry.stat().st_size
+            elif not entry.name.startswith(".") and not os.path.islink(entry):  # noqa: PTH114  as above
+                waiting.append(entry)

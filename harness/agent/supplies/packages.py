@@ -1,0 +1,78 @@
+"""Installs packages with apt or dnf, and starts none of their services, which would take a server's port."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import tempfile
+import time
+from typing import TYPE_CHECKING
+
+from ..bootstrap import MARK
+from ..commands import WHERE
+from ..time_limits import stretched
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+INSTALL_SECONDS = 1800.0
+QUOTED_LINES = 3
+
+APT = r"""
+exec 9</usr/sbin; flock 9
+policy=/usr/sbin/policy-rc.d
+if ! grep -qs SPLITBRAIN_INSTALLS $policy; then
+    if [ -e $policy ] || [ -L $policy ]; then mv $policy $policy.before-splitbrain; fi
+    printf '%s\n' '#!/bin/sh' '[ -z "$SPLITBRAIN_INSTALLS" ] || exit 101' \
+        '[ ! -x "$0.before-splitbrain" ] || exec "$0.before-splitbrain" "$@"' >$policy
+    chmod 755 $policy
+fi
+trap 'mv $policy.before-splitbrain $policy 2>/dev/null || rm $policy' EXIT
+export SPLITBRAIN_INSTALLS=1 DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+apt-get -qq update 9<&- || true
+apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends --no-remove --no-upgrade "$@" 9<&-
+"""
+"""Debian's packages ask `policy-rc.d` whether they may start a service. Ours refuses only for this command,
+and otherwise asks the host's own, so it does no harm if the host goes down before it is removed."""
+
+DNF = 'dnf --quiet --assumeyes --setopt=install_weak_deps=False install "$@"'
+"""The packages of Fedora and its relatives start no service."""
+
+SCRIPTS = {"apt-get": APT, "dnf": DNF}
+
+
+def package_manager() -> str:
+    """Return the command that installs packages on this host, or "" if we know none of its."""
+    return next(filter(shutil.which, SCRIPTS), "")
+
+
+def install_packages(packages: Sequence[str], show_life: Callable[[], None]) -> None:
+    """Install packages as root. Raises OSError with the end of the package manager's output.
+
+    A half-finished installation needs repair by hand. So the package manager is no process of the run, and
+    goes on if the run ends.
+    """
+    manager, rights = package_manager(), ["sudo", "-n"] if os.geteuid() else []
+    if rights and not shutil.which("sudo"):
+        raise OSError(f"{manager} needs root, and the host has no sudo")
+    environment = {name: value for name, value in os.environ.items() if name not in (MARK, "TMPDIR")}
+    deadline = time.monotonic() + stretched(INSTALL_SECONDS)
+    with tempfile.TemporaryFile() as output:
+        process = subprocess.Popen(  # noqa: S603  the controller has checked that they are names of packages
+            [*rights, "/bin/sh", "-ec", SCRIPTS[manager], manager, *packages],
+            env={**environment, "PATH": f"{environment.get('PATH', os.defpath)}:{WHERE}"},
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            start_new_session=True,
+        )
+        while process.poll() is None:
+            if time.monotonic() > deadline:
+                raise OSError(f"{manager} is still running after {stretched(INSTALL_SECONDS):.0f} s")
+            show_life()
+            time.sleep(0.05)
+        if process.returncode:
+            output.seek(0)
+            lines = output.read().decode(errors="replace").strip().splitlines()[-QUOTED_LINES:]
+            raise OSError(f"{manager} failed: {' '.join(lines)}")

@@ -1,0 +1,231 @@
+"""Chooses the user's files that go to remote hosts, and points commands at their copies there.
+
+Nothing goes that was not named. A path is named if it lies in the *project*, which is the Git repository or
+else the folder of the system's file, and stands anywhere in a command, a variable or a configuration file. A
+file elsewhere is named if it is a whole word of a command, unless it is part of this machine's installation.
+So is all that the system lists in `ship`. A path that doesn't exist here is the host's own.
+
+- A Python file goes with its package, and with the modules that it imports from its folder.
+- A folder goes whole, without hidden files, environments, caches and stored runs. But of a folder that holds
+  the system's own file, only the programs and packages directly in it go, unless `ship` lists it.
+- A link becomes a copy.
+
+On a host the files lie in a new folder (`agent/supplies/bundle.py`), so one that was forgotten is missing,
+and never stale. Before 0.9.0, users copied their files to the same paths by hand. Without `ship`, such a copy
+is still used if it equals the file here.
+"""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+import subprocess
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError
+from ...plugins.allowed_code import CODE, run_with_copy
+from ...plugins.local_files import END_OF_PATH, MAX_PATH_CHARS, adapter_files, files_beside
+from ...plugins.source_files import source_of
+from ...support.checkouts import checkout_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+ON_HOST = "\0bundle\0"
+"""Stands before a path in a launch, until the folder of its host's bundle is known."""
+
+MAX_BUNDLE_BYTES = 4_000_000_000
+MAX_BUNDLE_FILES = 50_000
+"""More is likely a home or a whole build tree, and not one server."""
+
+NO_PART_OF_A_PROGRAM = ("pyvenv.cfg", "conda-meta", "CACHEDIR.TAG")
+"""A folder with such an entry is an environment or a cache."""
+DISTRIBUTION = re.compile(r"/(usr(?!/local|/src)|s?bin|lib\w*)(/|$)")
+"""The paths that belong to a machine's package manager."""
+INSTALLATION = re.compile(r"/(usr|s?bin|lib\w*|etc|opt|nix|snap|var(?!/tmp)|run|proc|sys|dev)(/|$)")
+COMMON_FOLDER = re.compile(r"/|/(var/)?tmp|/opt|(/usr(/local)?)?(/s?bin)?|/root|/home/[^/]*")
+"""Such a folder holds much else besides one program."""
+INTERPRETER = re.compile(
+    r"(python|pypy|ruby|perl|php|lua|luajit)[\d.]*|java|node|nodejs|deno|bun|dotnet|mono|(ba|da|z)?sh|busybox"
+    r"|beam\.smp|epmd|erl\w*|inet_gethost|ld\.so"
+)
+"""The names of programs that run the user's code, and of which each host has its own."""
+START_OF_PATH = r"""(?:^|[\s"'`=:;,(\[{<>@&|]|://)(?:-\w)?"""
+
+
+def projects_of(system: type) -> list[Path]:
+    """Return the projects of a system's class and of its bases. A run's copy of the code is its own."""
+    found = (
+        run / CODE if (run := run_with_copy(file)) else checkout_of(file) or file.parent
+        for file in adapter_files(system)
+    )
+    return [folder for folder in dict.fromkeys(found) if folder != folder.parent]
+
+
+@dataclass
+class Bundle:
+    """The files of one run. Each method that takes a text returns it as a host needs it."""
+
+    projects: Sequence[Path] = ()
+    system_files: Sequence[Path] = ()
+    files: set[Path] = field(default_factory=set)
+    folders: set[Path] = field(default_factory=set)
+    """Those that have to exist, even if they are empty."""
+    listed: list[Path] = field(default_factory=list)
+    """What `ship` names."""
+    _size: int = 0
+
+    @classmethod
+    def for_system(cls, system: type) -> Bundle:
+        """Return a bundle with what a system lists in `ship`. Raises UsageError if some of it is missing."""
+        bundle = cls(projects_of(system), adapter_files(system))
+        for path in _listed_in_ship(system):
+            bundle.listed.append(path)
+            bundle.add(path)
+        return bundle
+
+    def add(self, path: Path) -> str:
+        """Add a file, or a whole folder."""
+        # The way to `tests/../bin` leads through `tests`.
+        self.folders.update(_normal(step.parent) for step in (path, *path.parents) if step.name == "..")
+        plain = _normal(path)
+        if plain.is_dir():
+            self.folders.add(plain)
+            self._take(files_under(plain), plain)
+        else:
+            self._take([plain, *files_beside([plain], [str(plain)])], plain)
+        return f"{ON_HOST}{path}"
+
+    def add_word(self, word: str) -> str:
+        """Add what a word of a command names."""
+        moved = self.add_text(word)
+        if moved != word or not word.startswith("/") or not os.path.isfile(word):  # noqa: PTH113  unlike Path's, it never raises
+            return moved
+        file = Path(word)
+        is_installed = (
+            INSTALLATION.match(word) or INTERPRETER.fullmatch(file.name) or _is_in_environment(file)
+        )
+        return word if is_installed and file not in self.files else self.add(file)
+
+    def add_text(self, text: str) -> str:
+        """Add the paths of the project that stand in a text."""
+        folders = "|".join(re.escape(str(folder)) for folder in (*self.projects, *self.listed))
+        if not folders:
+            return text
+
+        def mark(start: re.Match[str]) -> str:
+            paths = _longest_paths(text[start.end() :][:MAX_PATH_CHARS], start[1])
+            added = [self._add_named(path) for path in paths]
+            return start[0] + ON_HOST * any(added)
+
+        return re.sub(rf"{START_OF_PATH}(?=({folders})(?![\w.-]))", mark, text)
+
+    def _add_named(self, path: Path) -> bool:
+        plain = _normal(path)
+        is_listed = any(map(plain.is_relative_to, self.listed))
+        if not (plain.is_file() or plain.is_dir()) or (_is_in_environment(plain) and not is_listed):
+            return False
+        if plain.is_dir() and any(file.is_relative_to(plain) for file in self.system_files):
+            self.folders.update(file.parent for file in self.system_files)
+            self._take(files_beside([plain / "any"], [str(plain)]), plain)
+        else:
+            self.add(path)
+        return True
+
+    def _take(self, files: Iterable[Path], named: Path) -> None:
+        for file in files:
+            self._size += 0 if file in self.files else file.stat().st_size
+            self.files.add(file)
+            if self._size > MAX_BUNDLE_BYTES or len(self.files) > MAX_BUNDLE_FILES:
+                raise UsageError(
+                    f"With {named}, more than {MAX_BUNDLE_BYTES // 10**9} GB or {MAX_BUNDLE_FILES:,} files "
+                    "would be uploaded. Name only the files that the nodes need."
+                )
+
+    def by_home(self) -> dict[str, list[str]]:
+        """Return the files by their project, or else by the folder in which their program is installed."""
+        homes: dict[str, list[str]] = {}
+        for file in sorted(self.files):
+            folder = file.parents[1] if file.parent.name in ("bin", "sbin") else file.parent
+            home = next(filter(file.is_relative_to, self.projects), folder)
+            if home in self.projects or not COMMON_FOLDER.fullmatch(str(home)):
+                homes.setdefault(str(home), []).append(str(file))
+        return homes
+
+
+def placed(value: Any, place: str) -> Any:
+    """Return a launch, or a part of one, for a host whose bundle is at `place`."""
+    if isinstance(value, dict):
+        return {name: placed(part, place) for name, part in value.items()}
+    if isinstance(value, list | tuple):
+        return [placed(part, place) for part in value]
+    return value.replace(ON_HOST, place) if isinstance(value, str) else value
+
+
+def _listed_in_ship(system: type) -> Iterator[Path]:
+    names = getattr(system, "ship", ())
+    if not isinstance(names, str | Path | list | tuple):  # a shop's adapter may have a method of that name
+        return
+    for name in [names] if isinstance(names, str | Path) else names:
+        file = Path(source_of(next(base for base in system.__mro__ if "ship" in vars(base)))).absolute()
+        matches = _matches(os.path.expanduser(str(name)), file.parent)  # noqa: PTH111  unlike Path's, it never raises
+        if not matches:
+            raise UsageError(f"`ship` in {file} lists {str(name)!r}, which doesn't exist in {file.parent}.")
+        yield from map(_normal, matches)
+
+
+def _matches(pattern: str, folder: Path) -> list[Path]:
+    if pattern and os.path.exists(folder / pattern):  # noqa: PTH110  unlike Path's, it never raises
+        return [folder / pattern]
+    names = glob.glob(pattern, root_dir=folder, recursive=True) if "*" in pattern else ()  # noqa: PTH207  it may be absolute
+    return [folder / name for name in sorted(names) if (folder / name).exists()]
+
+
+def _longest_paths(text: str, folder: str) -> list[Path]:
+    """Return what the beginning of a text names: the longest path or pattern that exists, blanks and all."""
+    for end in reversed([found.start() for found in END_OF_PATH.finditer(text, len(folder))]):
+        if matches := _matches(text[len(folder) : end].lstrip("/") or ".", Path(folder)):
+            return matches
+    return []
+
+
+def _normal(path: Path) -> Path:
+    return Path(os.path.normpath(path))
+
+
+def _is_in_environment(path: Path) -> bool:
+    """Return whether a path is part of an installation of Python, which works only where it was made."""
+    is_of_our_python = sys.base_prefix not in ("/usr", "/usr/local") and path.is_relative_to(sys.base_prefix)
+    return is_of_our_python or any(
+        os.access(folder / "pyvenv.cfg", os.F_OK) for folder in (path, *path.parents)
+    )
+
+
+def files_under(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+    """Yield the files in a folder that may belong to a program."""
+    if folder.resolve() in parents:  # a cycle of links
+        return
+    for entry in sorted(folder.glob("*")):
+        if entry.name.startswith(".") or entry.name == "__pycache__" or not os.access(entry, os.R_OK):
+            continue
+        if entry.is_file():
+            yield entry
+        elif entry.is_dir() and _may_belong_to_a_program(entry):
+            yield from files_under(entry, (*parents, folder.resolve()))
+
+
+def _may_belong_to_a_program(folder: Path) -> bool:
+    records = (record for name in ("run.json", "test.json") for record in folder.glob(f"*/{name}"))
+    has_stored_runs = (folder / "latest").is_symlink() and any(records)
+    return not has_stored_runs and not any((folder / name).exists() for name in NO_PART_OF_A_PROGRAM)
+
+
+def shared_libraries(programs: Sequence[Path]) -> list[Path]:
+    """Return the libraries that some compiled files load on this machine. Raises OSError without `ldd`."""
+    listed = subprocess.run(["ldd", *programs], capture_output=True, check=False).stdout  # noqa: S603, S607  wherever it is installed
+    paths = re.findall(r"^\t(?:.+ => )?(/.+) \(0x", os.fsdecode(listed), re.MULTILINE)
+    return sorted({_normal(Path(path)) for path in paths})

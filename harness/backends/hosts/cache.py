@@ -1,0 +1,49 @@
+"""Keeps what the controller makes for hosts, its Python and the clock library, in the user's cache folder."""
+
+from __future__ import annotations
+
+import atexit
+import hashlib
+import os
+import shutil
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ...agent.bootstrap import ARCHIVE_TTL_SECONDS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def cached_file(kind: str, sources: object, make: Callable[[], bytes]) -> Path:
+    """Return a file with what `make` returns. That is called only if the `repr` of `sources` is new."""
+    folder = _folder()
+    file = folder / f"{kind}-{hashlib.sha256(repr(sources).encode()).hexdigest()[:16]}"
+    with suppress(FileNotFoundError):
+        os.utime(file)
+        return file
+    for earlier in folder.iterdir():
+        with suppress(OSError):
+            if earlier.stat().st_mtime < time.time() - ARCHIVE_TTL_SECONDS:
+                earlier.unlink()
+    content = make()
+    with tempfile.NamedTemporaryFile(dir=folder, delete=False) as unfinished:
+        unfinished.write(content)
+        unfinished.flush()
+        os.fsync(unfinished.fileno())
+    return Path(unfinished.name).replace(file)
+
+
+def _folder() -> Path:
+    """Return the folder. A user without a home gets one that lasts as long as this process."""
+    with suppress(OSError, RuntimeError):
+        folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "splitbrain", "hosts")
+        folder.mkdir(parents=True, exist_ok=True)
+        if os.access(folder, os.W_OK):
+            return folder.absolute()
+    folder = Path(tempfile.mkdtemp(prefix="splitbrain-"))
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return folder

@@ -1,0 +1,141 @@
+"""What has to be installed on a host, and the one message that says all that the hosts lack."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...agent.network.link_policy import LINK_CAPABILITIES, NEED_THE_QUEUE
+from ...errors import UnavailableFaultError, UsageError
+from .failures import HostFailure
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+INSTALL = "SPLITBRAIN_INSTALL"
+"""The variable that `--install` sets to 1. The runs of a search inherit it, but no stored run has it."""
+
+PACKAGE_NAME = re.compile(r"[a-z0-9][\w+.:=~-]*[\w+]")
+ENGLISH = frozenset(
+    {"from", "the", "and", "or", "with", "by", "via", "in", "on", "at", "it", "your", "install"}
+)
+NAMES_FOR_DNF = {
+    "default-jre-headless": "java-headless",
+    "etcd-server": "etcd",
+    "galera-4": "galera",
+    "libc6-dev": "glibc-devel",
+    "postgresql": "postgresql-server",
+    "redis-server": "redis",
+}
+"""Adapters name Debian's packages. Any other is taken to have the same name."""
+
+
+class Requirement(NamedTuple):
+    """A host needs one of some programs or files. `source` names Debian's packages, or is advice in words."""
+
+    programs: tuple[str, ...]
+    source: str = ""
+    capabilities: Collection[str] = ()
+    """What faults can't have without it. If there are none, the system itself needs it."""
+    substitute: Path | None = None
+    """This machine's copy, which is uploaded to a host that has none."""
+
+
+FIREWALL = Requirement(("nft", "iptables"), "nftables", LINK_CAPABILITIES)
+PACKET_QUEUE = Requirement(("iptables",), "iptables", NEED_THE_QUEUE)
+COMPILER = Requirement(("cc", "gcc", "clang"), "gcc libc6-dev", ("clocks",))
+"""Only where the controller can't build the clock library for the host."""
+
+
+def may_install() -> bool:
+    return os.environ.get(INSTALL) == "1"
+
+
+@contextmanager
+def installation_allowed() -> Iterator[None]:
+    before, os.environ[INSTALL] = os.environ.get(INSTALL, ""), "1"
+    try:
+        yield
+    finally:
+        os.environ[INSTALL] = before
+
+
+def package_names(source: str) -> list[str]:
+    """Return the packages in a value of an adapter's `packages`, or none if that is a sentence."""
+    words = source.split()
+    is_list = all(map(PACKAGE_NAME.fullmatch, words)) and ENGLISH.isdisjoint(words[1:])
+    return words if is_list else []
+
+
+def tools_for(needs: Collection[str], protocol: str, *, has_lone_node: bool) -> list[Requirement]:
+    """Return what a run's faults need on each host, as the links in `agent/network` will ask for it."""
+    if protocol == "own":
+        return [tool for tool in (FIREWALL, PACKET_QUEUE) if not set(needs).isdisjoint(tool.capabilities)]
+    cuts_packets = protocol == "steps" and has_lone_node and ("cut" in needs or "loss" in needs)
+    return [FIREWALL] if cuts_packets else []
+
+
+class Lack(NamedTuple):
+    """What one host lacks. `manager` is its command for installing, if we know that."""
+
+    requirements: Sequence[Requirement]
+    manager: str
+    is_root: bool
+
+    @property
+    def packages(self) -> list[str]:
+        """The packages that would help, by the host's names for them."""
+        names = {name for needed in self.requirements for name in package_names(needed.source)}
+        return sorted({NAMES_FOR_DNF.get(name, name) for name in names} if self.manager == "dnf" else names)
+
+    @property
+    def stops_the_system(self) -> bool:
+        """Whether more is lost than some faults."""
+        return not all(needed.capabilities for needed in self.requirements)
+
+    def failure(self) -> HostFailure:
+        """Say what is missing, and how to get it."""
+        advice = [
+            f"Install {needed.source}."
+            if needed.source
+            else f"Install {needed.programs[0]}, name its folder in `path`, or upload yours with `ship`."
+            for needed in self.requirements
+            if not package_names(needed.source)
+        ]
+        if self.packages and self.manager:
+            manager = f"{'' if self.is_root else 'sudo '}{self.manager}"
+            update = f"{manager} update && " if self.manager == "apt-get" else ""
+            command = f"`{update}{manager} install {' '.join(self.packages)}`"
+            advice.append(
+                f"Check what {command} does there."
+                if may_install()
+                else f"Add --install, or run {command} there."
+            )
+        elif self.packages:
+            advice.append(
+                f"It has neither apt nor dnf; install what Debian calls {', '.join(self.packages)}."
+            )
+        missing = ", ".join(dict.fromkeys(needed.programs[0] for needed in self.requirements))
+        return HostFailure("not installed", missing, " ".join(advice))
+
+
+def refuse_lacking(lacks: Mapping[str, Lack]) -> UsageError:
+    """Return one error for all hosts. If only faults are concerned, a run may go on without those."""
+    hosts = defaultdict(list)
+    for host, lack in lacks.items():
+        hosts[lack.failure()].append(host)
+    lines = [
+        f"{', '.join(names)} {'lacks' if len(names) == 1 else 'lack'} {failure.why}. {failure.advice}"
+        for failure, names in hosts.items()
+    ]
+    sentence = "\n  ".join(["The hosts lack programs that this test needs; nothing was run.", *lines])
+    if any(lack.stops_the_system for lack in lacks.values()):
+        return UsageError(sentence)
+    error = UnavailableFaultError(sentence)
+    lost = {name for lack in lacks.values() for needed in lack.requirements for name in needed.capabilities}
+    error.lacks, error.why = tuple(sorted(lost)), " ".join(lines)
+    return error

@@ -1,0 +1,296 @@
+"""Brings a run's `Supplies` to its hosts, through the connections to their agents (`agent/supplies`).
+
+First it looks at all hosts, so that one message can say all that is missing. Then it installs packages, if
+the user has asked for that, and last it uploads the files that a host doesn't have yet.
+
+Each step is a *dialogue* with one agent: a generator that yields orders, and is sent their answers. The
+dialogues of all hosts go on at once. What goes wrong becomes the `failure` of the host's `Remote`.
+"""
+
+from __future__ import annotations
+
+import base64
+import os
+import platform
+import sys
+import zlib
+from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ...agent.clock import library
+from ...agent.supplies.bundle import BundledFile
+from ...agent.user_code import digest_of_file
+from ...errors import UsageError
+from .bundle import DISTRIBUTION, ON_HOST, placed, shared_libraries
+from .cache import cached_file
+from .failures import HostFailure
+from .packages import COMPILER, Lack, Requirement, may_install, tools_for
+from .remote import announce
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping, Sequence
+
+    from ...agent.launch import Launch
+    from .remote import Remote
+    from .supplies import Supplies
+
+    Dialogue = Generator[dict[str, Any], Mapping[str, Any], None]
+
+PIECE_BYTES = 1 << 18
+"""A renewal of the lease waits behind a piece, so that has to be quick even on a slow link."""
+MAX_NAMED_FILES = 6
+MAX_COPIED_BYTES = 500_000_000
+"""How much of what the user has copied to a host by hand is compared, and taken into its bundle."""
+ADVICE = {
+    "packages": "Correct that, or install the packages yourself.",
+    "upload": "Correct that and try again, or choose another folder with folder=PATH.",
+}
+
+
+class Supplier:
+    """Equips the hosts of one run. `homes` has each node's agent, and `needs` the capabilities for faults.
+
+    Make it before the logins: it reads the files and builds the clock library, and agents don't wait long.
+    """
+
+    def __init__(
+        self,
+        supplies: Supplies,
+        homes: Mapping[str, str],
+        needs: Collection[str],
+        *,
+        tries_clocks: bool = False,
+    ) -> None:
+        self._supplies, self._homes, self._needs = supplies, homes, needs
+        self._describe = cache(_describe)
+        self._files = [self._describe(file) for file in sorted(supplies.bundle.files)]
+        self._clock_files = _clock_files() if "clocks" in needs or tries_clocks else {}
+        self._remotes: Mapping[str, Remote] = {}
+        self._turn: Callable[[], None] = lambda: None
+        self._seen: dict[str, Mapping[str, Any]] = {}
+        self._places: dict[str, str] = {}
+
+    def look(self, remotes: Mapping[str, Remote], turn: Callable[[], None]) -> dict[str, Lack]:
+        """Return what each host lacks, after any installation. `turn` waits for the agents' messages."""
+        self._remotes, self._turn = remotes, turn
+        self._talk("packages", {agent: self._look(agent) for agent in remotes})
+        installable = {host: lack for host, lack in self._lacks().items() if lack.manager and lack.packages}
+        if installable and may_install():
+            self._talk("packages", {host: _install(host, lack) for host, lack in installable.items()})
+            self._talk("packages", {agent: self._look(agent) for agent in remotes})
+        return self._lacks()
+
+    def upload(self) -> None:
+        """Give each agent its bundle. A second agent of a host finds the files in the cache of the first."""
+        first = {remote.host.machine for remote in self._remotes.values()}
+        for agents in (first, self._remotes.keys() - first):
+            self._talk("upload", {agent: self._upload(agent) for agent in sorted(agents)})
+
+    def site(self, agent: str) -> dict[str, Any]:
+        """Return the fields of an agent's `Site` that depend on its bundle."""
+        clock_files = {name: f"{ON_HOST}{file}" for name, file in self._clock_files_for(agent).items()}
+        site = {
+            **self._supplies.site,
+            "launches": {launch["name"]: self._adapted(launch, agent) for launch in self._launches(agent)},
+            "bundle": ON_HOST,
+            "clock_files": clock_files,
+            "projects": [str(folder) for folder in self._supplies.bundle.projects],
+        }
+        return dict(placed(site, self._places.get(agent, "")))
+
+    def _talk(self, step: str, dialogues: dict[str, Dialogue]) -> None:
+        """Carry on the dialogues until each has ended, or its host has failed."""
+        begun = set()
+        while dialogues:
+            for agent, dialogue in tuple(dialogues.items()):
+                remote = self._remotes[agent]
+                remote.look()
+                if remote.failure is None and "error" in remote.answer:
+                    remote.failure = HostFailure(
+                        step, remote.answer["error"], ADVICE[step], remote.answer["full"]
+                    )
+                if remote.failure is not None:
+                    del dialogues[agent]
+                elif not remote.step:
+                    try:
+                        remote.ask(step, dialogue.send(remote.answer) if agent in begun else next(dialogue))
+                        begun.add(agent)
+                    except StopIteration:
+                        del dialogues[agent]
+            if dialogues:
+                self._turn()
+
+    # Looking
+
+    def _launches(self, agent: str) -> list[Launch]:
+        return [launch for node, launch in self._supplies.launches.items() if self._homes[node] == agent]
+
+    def _requirements(self, agent: str) -> list[Requirement]:
+        agents = list(self._homes.values())
+        has_lone_node = 1 in map(agents.count, agents)
+        needed: list[Requirement] = []
+        for launch in self._launches(agent):
+            needed += self._supplies.requirements.get(launch["name"], ())
+            needed += tools_for(self._needs, launch["protocol"], has_lone_node=has_lone_node)
+        return needed
+
+    def _look(self, agent: str) -> Dialogue:
+        bundle = self._supplies.bundle
+        programs = {name for needed in (*self._requirements(agent), COMPILER) for name in needed.programs}
+        path = []
+        for launch in self._launches(agent):
+            path += [
+                *launch.get("path", ()),
+                *launch.get("environment", {}).get("PATH", "").split(os.pathsep),
+            ]
+        self._seen[agent] = yield {
+            "look": {
+                "programs": [*programs, sys.executable],
+                "path": [folder for folder in path if ON_HOST not in folder],
+                "copies": {} if bundle.listed else bundle.by_home(),
+            }
+        }
+
+    def _is_like_us(self, agent: str) -> bool:
+        return sys.platform == "linux" and str(self._seen[agent]["machine"]) == platform.machine()
+
+    def _clock_files_for(self, agent: str) -> Mapping[str, Path]:
+        return self._clock_files if self._is_like_us(agent) else {}
+
+    def _missing(self, agent: str) -> list[Requirement]:
+        needed = self._requirements(agent)
+        if "clocks" in self._needs and not self._clock_files_for(agent):
+            needed.append(COMPILER)
+        return [each for each in needed if set(each.programs).issubset(self._seen[agent]["missing"])]
+
+    def _substitutes(self, agent: str) -> dict[str, Path]:
+        """Return this machine's copies of the programs that a host lacks, by the names that launches use."""
+        return {needed.programs[0]: needed.substitute for needed in self._missing(agent) if needed.substitute}
+
+    def _lacks(self) -> dict[str, Lack]:
+        lacks: dict[str, Lack] = {}
+        for agent, remote in self._remotes.items():
+            missing = [] if remote.failure else [each for each in self._missing(agent) if not each.substitute]
+            if missing:
+                host, seen = remote.host.machine, self._seen[agent]
+                missing += lacks[host].requirements if host in lacks else ()
+                lacks[host] = Lack(list(dict.fromkeys(missing)), seen["manager"], seen["is_root"])
+        return lacks
+
+    # Uploading
+
+    def _upload(self, agent: str) -> Dialogue:
+        bundle, added = self._supplies.bundle, [*self._substitutes(agent).values()]
+        # A program from an environment such as conda's finds that environment's libraries by relative paths.
+        libraries = shared_libraries(added) if added else []
+        added += [file for file in libraries if not DISTRIBUTION.match(str(file))]
+        files = [*self._files, *map(self._describe, (*added, *self._clock_files_for(agent).values()))]
+        if not files and not bundle.folders:
+            return
+        answer = yield {
+            "lay_out": {
+                "files": files,
+                "folders": sorted(map(str, bundle.folders)),
+                "copies": list(self._copies(agent)),
+                "for_another_user": any(launch.get("user") for launch in self._launches(agent)),
+            }
+        }
+        by_digest = {file.digest: file for file in files}
+        if wanted := [by_digest[digest] for digest in answer["wanted"]]:
+            announce(agent, f"uploading {self._in_words(wanted)}")
+        for pieces in _batches(wanted):
+            yield {"receive": {"pieces": pieces}}
+        self._places[agent] = answer["place"]
+
+    def _copies(self, agent: str) -> Iterator[BundledFile]:
+        """Yield the files beside the named ones of which a host may have an equal copy."""
+        bundle, room = self._supplies.bundle, MAX_COPIED_BYTES
+        homes = bundle.by_home()
+        for name, size in self._seen[agent]["copies"].items():
+            file = Path(os.path.normpath(name))
+            is_beside = file not in bundle.files and any(map(file.is_relative_to, homes))
+            if (
+                is_beside
+                and os.access(file, os.R_OK)
+                and file.is_file()
+                and file.stat().st_size == size <= room
+            ):
+                room -= size
+                yield self._describe(file)
+
+    def _in_words(self, files: Sequence[BundledFile]) -> str:
+        paths = [Path(file.path) for file in files]
+        shown = [
+            path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
+            for path in paths
+            if path not in self._clock_files.values()
+        ]
+        names = [*map(str, shown[:MAX_NAMED_FILES])]
+        if rest := shown[MAX_NAMED_FILES:]:
+            folder = os.path.commonpath([path.absolute().parent for path in rest])
+            names.append(f"{len(rest):,} more in {folder}")
+        if len(shown) < len(paths):
+            names.append("the clock library")
+        return f"{', '.join(names)} ({max(0.1, sum(file.size for file in files) / 1e6):,.1f} MB)"
+
+    def _adapted(self, launch: Launch, agent: str) -> Launch:
+        """Return a launch that uses the substitutes, and the host's Python in place of one that it lacks."""
+        substitutes, seen, adapted = self._substitutes(agent), self._seen[agent], launch.copy()
+        python = {sys.executable: seen["python"]} if sys.executable in seen["missing"] else {}
+
+        def command(words: Sequence[str]) -> list[str]:
+            return [python.get(word, word) for word in words]
+
+        if "start" in launch:
+            adapted["start"] = command(launch["start"])
+        if launch["protocol"] == "own":
+            adapted["restart_command"] = command(launch["restart_command"])
+            adapted["prepare"] = list(map(command, launch["prepare"]))
+            folders = [f"{ON_HOST}{file.parent}" for name, file in substitutes.items() if "/" not in name]
+            adapted["path"] = [*launch["path"], *folders]
+            if (program := launch["build"].get("program")) in substitutes:
+                adapted["build"] = {"program": f"{ON_HOST}{substitutes[program]}"}
+        if "upgraded" in launch:
+            adapted["upgraded"] = self._adapted(launch["upgraded"], agent)
+        return adapted
+
+
+def _install(host: str, lack: Lack) -> Dialogue:
+    announce(host, f"installing {' '.join(lack.packages)}")
+    yield {"install": {"packages": lack.packages}}
+
+
+def _describe(file: Path) -> BundledFile:
+    try:
+        return BundledFile(str(file), digest_of_file(file), file.stat().st_size, os.access(file, os.X_OK))
+    except OSError as error:
+        raise UsageError(f"{file} can't be uploaded: {error.strerror}.") from error
+
+
+def _batches(files: Iterable[BundledFile]) -> Iterator[list[tuple[str, str]]]:
+    """Yield the pieces of files, in lists of about `PIECE_BYTES`. An empty piece ends each file."""
+    batch, size = [], 0
+    for file in files:
+        # If a build has deleted it meanwhile, the host finds that its digest is wrong.
+        with suppress(OSError), Path(file.path).open("rb") as content:
+            while piece := content.read(PIECE_BYTES):
+                batch.append((file.digest, base64.b64encode(zlib.compress(piece, 1)).decode()))
+                size += len(batch[-1][1])
+                if size >= PIECE_BYTES:
+                    yield batch
+                    batch, size = [], 0
+        batch.append((file.digest, ""))
+    if batch:
+        yield batch
+
+
+def _clock_files() -> dict[str, Path]:
+    """Return the parts of the clock library that this machine can build, by name."""
+    sources = [file.read_bytes() for file in sorted(Path(library.__file__).parent.glob("*.*"))]
+    files = {}
+    with suppress(OSError):  # the host's own compiler is asked for then
+        for name in (library.LIBRARY, library.VDSO):
+            files[name] = cached_file(name, (platform.machine(), sources), partial(library.build, name))
+    return files

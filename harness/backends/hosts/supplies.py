@@ -1,0 +1,90 @@
+"""`Supplies`: all that remote hosts need for a run besides the agent, which `supplier.py` then brings there.
+
+This module has those of nodes that our runtime or our supervisor runs, and `servers/shipping.py` has those of
+servers. A system's own file travels in the agent's archive. The `packages` of a
+`Service` or `Library` are installed by the user, and a run is refused if they differ from those here.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.external import OWN_PROCESS, WHOLE_PROGRAM, External
+
+from ...agent.user_code import digest_of_package
+from ...errors import UsageError
+from ...plugins.source_files import is_ours
+from ..capabilities import can
+from .bundle import INTERPRETER, Bundle, files_under
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...agent.launch import Launch
+    from .packages import Requirement
+
+MAX_UPLOAD_BYTES = 50_000_000
+"""The limit for the folder of a `Service`, which is uploaded even if the user has not named it."""
+
+
+@dataclass
+class Supplies:
+    """`launches` and `site` are for the agents, and have `ON_HOST` before each path of the bundle."""
+
+    bundle: Bundle = field(default_factory=Bundle)
+    launches: dict[str, Launch] = field(default_factory=dict)
+    site: dict[str, Any] = field(default_factory=dict)
+    requirements: dict[str, list[Requirement]] = field(default_factory=dict)
+    """By node, what has to be installed on its host."""
+
+
+def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mapping[str, Launch]) -> Supplies:
+    """Return the supplies of the node classes, given by role. Raises UsageError if they are too large."""
+    bundle = Bundle.for_system(system)
+    programs = {}
+    packages: dict[str, str | None] = {}
+    executable = getattr(system, "path", None) if is_ours(system) else None
+    if isinstance(executable, Path) and not INTERPRETER.fullmatch(executable.name):
+        bundle.add(executable)  # wherever it is installed
+    for role, node in classes.items():
+        if can(node, WHOLE_PROGRAM):
+            _check_size(folder := node.source_folder())
+            programs[role] = (str(folder), bundle.add(folder))
+        if issubclass(node, External):
+            names = {name.partition(".")[0] for name in getattr(node, "packages", ())}
+            packages |= {name: digest_of_package(name) for name in names - sys.stdlib_module_names}
+        _add_command(bundle, node)
+    moved = {name: launch.copy() for name, launch in launches.items()}
+    for launch in moved.values():
+        if "start" in launch:
+            launch["start"] = [bundle.add_word(word) for word in launch["start"]]
+    compared = {name: digest for name, digest in packages.items() if digest}
+    return Supplies(bundle, moved, {"programs": programs, "packages": compared})
+
+
+def _add_command(bundle: Bundle, node: Any) -> None:
+    """Add the files of a class's command, which the class itself looks for (`systems/external.py`)."""
+    command = getattr(node, "command", None)
+    if not isinstance(command, tuple | list):
+        return
+    for word in map(str, command):
+        bundle.add_word(word)
+        if can(node, OWN_PROCESS):
+            bundle.folders.add(node.command_folder())
+            if word and os.path.exists(path := Path(node.command_folder(), word)):  # noqa: PTH110  unlike Path's, it never raises
+                bundle.add_word(str(path))
+
+
+def _check_size(folder: Path) -> None:
+    size = 0
+    for file in files_under(folder):
+        size += file.stat().st_size
+        if size > MAX_UPLOAD_BYTES:
+            raise UsageError(
+                f"{folder} has more than {MAX_UPLOAD_BYTES // 1_000_000} MB, which is too "
+                "much to upload. Give the program a folder of its own, and name that in `source`."
+            )

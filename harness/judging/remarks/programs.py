@@ -1,0 +1,61 @@
+"""Remarks on what was deployed: nodes that ran different programs, half an upgrade, and shared hosts."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...backends.events import ServerProgram
+
+DIGEST_CHARACTERS = 8
+
+
+def remarks_on_programs(programs: Sequence[ServerProgram], roles: Mapping[str, str]) -> Iterator[str]:
+    """Yield what a reader would not expect of the programs that ran. `roles` has each node's."""
+    peers = defaultdict(list)
+    for program in sorted(programs, key=lambda program: program.node):
+        peers[roles.get(program.node), program.stage].append(program)
+    for (role, _), alike in peers.items():
+        if difference := _difference(alike):
+            whose = f" of the role {role}" if len(set(roles.values())) > 1 else ""
+            yield f"The nodes{whose} ran different programs: {difference}."
+    old, new = ({program.node for program in programs if program.stage == stage} for stage in ("old", "new"))
+    if left := sorted(old - new):
+        yield (
+            f"The upgrade reached {len(new)} of {len(old | new)} nodes: {', '.join(left)} never ran the new "
+            "version. Each fault `upgrade` moves one node, so a longer --time-limit reaches more."
+        )
+
+
+def _difference(programs: Sequence[ServerProgram]) -> str:
+    """Describe how the servers differ, or else the first files of one name that do."""
+    servers: dict[str, list[ServerProgram]] = defaultdict(list)
+    files: dict[str, dict[str, list[ServerProgram]]] = defaultdict(lambda: defaultdict(list))
+    for program in programs:
+        if program.digest:
+            servers[program.digest].append(program)
+        for name, digest in {
+            PurePosixPath(path).name: digest for path, digest in sorted(program.executed.items())
+        }.items():
+            files[name][digest].append(program)
+    for by_digest in (servers, *files.values()):
+        if len(by_digest) > 1:
+            return "; ".join(_described(digest, alike) for digest, alike in by_digest.items())
+    return ""
+
+
+def _described(digest: str, programs: Sequence[ServerProgram]) -> str:
+    first = programs[0]
+    path = next((path for path, found in first.executed.items() if found == digest), first.path)
+    details = ", ".join(filter(None, (first.version, f"sha256 {digest[:DIGEST_CHARACTERS]}")))
+    return f"{path} ({details}) on {' and '.join(dict.fromkeys(program.node for program in programs))}"
+
+
+def remarks_on_shared_hosts(hosts: Sequence[Sequence[str]]) -> list[str]:
+    """Say which links no fault could hit. `hosts` has the servers of each."""
+    shared = "; ".join(" and ".join(nodes) for nodes in hosts if len(nodes) > 1)
+    return [f"Some nodes shared a host, so no network fault came between them: {shared}."] if shared else []

@@ -1,0 +1,151 @@
+"""Checks that the nodes ran the program that the adapter built, by the digests of what they executed.
+
+A script can start any program, by a bare name or an absolute path, and we don't know what a build makes. So
+a file that a node executed is *another program* if
+
+- it lies in the project, and this machine has other contents at that path; or, if the adapter builds,
+- the project has a program of its name and kind, and no node ran that. A copy that was installed here after
+  the build counts as that program, since an installation may strip it; or
+- it is on a remote host, and this machine has no equal at its path or on the PATH. That doesn't apply to
+  interpreters, to what `packages` lists, or to the programs of the host's package manager.
+
+A node that was given its program with `--program`, `--upgrade-to` or `--image` need not run the built one.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from functools import cache, cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..agent.servers.builds import is_binary
+from ..agent.servers.executed import CODE_SUFFIXES
+from ..agent.user_code import digest_of_file
+from ..backends.hosts.bundle import DISTRIBUTION, INTERPRETER, projects_of
+from ..plugins.build_commands import build_command_of
+from .shipping import local_path
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..agent.launch import Launch
+    from ..backends.events import ServerProgram
+
+NOT_BUILT_HERE = frozenset({"pyvenv.cfg", "conda-meta", "run.json", "node.log"})
+"""A folder with such an entry is an environment, or has a run's copies."""
+
+
+class BuiltPrograms:
+    """Compares what the nodes of one run executed with this machine's files, as they were at first."""
+
+    def __init__(
+        self, system: type, launches: Mapping[str, Launch], *, is_remote: bool, uploads: bool
+    ) -> None:
+        self._launches, self._is_remote, self._uploads = launches, is_remote, uploads
+        self._projects = [folder.resolve() for folder in projects_of(system)]
+        self._build = (build_command_of(system) or ("",))[0]
+        self._digest = cache(_digest)
+
+    def objection(self, programs: Sequence[ServerProgram]) -> str:
+        """Return why the run is no test of the code here, and what to do, or else ""."""
+        ran = {digest for program in programs for digest in program.executed.values()}
+        asked = [program for program in programs if self._has_to_run_the_build(program)]
+        for program in programs:
+            for name, digest in program.executed.items():
+                path, why = Path(name), ""
+                if name in program.uploaded:
+                    continue
+                if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):
+                    why = "differs from that file on this machine"
+                elif program in asked and not INTERPRETER.fullmatch(path.name):
+                    why = self._why_not_built(path, digest, self._launches[program.node], ran)
+                if why:
+                    whose = "its host's own " if self._is_remote else ""
+                    return f"{program.node} ran {whose}{path}, which {why}. {self._advice}"
+        if asked and self._is_remote and not self._uploads and not any(map(self._ran_a_file_of_ours, asked)):
+            return (
+                f"`{self._build}` builds on this machine, but the nodes ran nothing from it. {self._advice}"
+            )
+        return ""
+
+    @property
+    def _advice(self) -> str:
+        if not self._is_remote:
+            return "Start the program that was built by its path, or name another with --program."
+        return (
+            "List your program in the adapter's `ship`, and let scripts start it by its name. If the "
+            "hosts are meant to have their own, list it in `packages`, or name it with --program."
+        )
+
+    def _has_to_run_the_build(self, program: ServerProgram) -> bool:
+        return bool(self._build) and program.stage != "new" and not self._launches[program.node]["build"]
+
+    def _is_in_project(self, path: Path) -> bool:
+        return any(map(path.is_relative_to, self._projects))
+
+    def _installed_here(self, path: Path, launch: Launch) -> list[Path]:
+        found = shutil.which(path.name, path=local_path(launch))
+        return [file for file in (path, *([Path(found)] if found else [])) if self._digest(file)]
+
+    def _ran_a_file_of_ours(self, program: ServerProgram) -> bool:
+        launch = self._launches[program.node]
+        for path, digest in ((Path(name), digest) for name, digest in program.executed.items()):
+            ours = [file for file in self._installed_here(path, launch) if not DISTRIBUTION.match(str(file))]
+            is_ours = digest in map(self._digest, (*ours, *self._programs_of_project.get(path.name, ())))
+            if (is_ours or path.name in launch["packages"]) and not INTERPRETER.fullmatch(path.name):
+                return True
+        return "upgraded" in launch
+
+    def _why_not_built(self, path: Path, digest: str, launch: Launch, ran: set[str]) -> str:
+        if self._is_in_project(path) and (not self._is_remote or self._digest(path) == digest):
+            return ""
+        installed = self._installed_here(path, launch)
+        equal = [file for file in installed if self._digest(file) == digest]
+        upgrade = launch["upgraded"]["build"].get("program") if "upgraded" in launch else None
+        namesakes = self._programs_of_project.get(path.name, [])
+        if upgrade and any(file.is_relative_to(upgrade) for file in namesakes):
+            return ""  # the build is the new version, and this is the old one
+        if built := max(namesakes, key=_changed_at, default=None):
+            is_installed_build = any(_changed_at(file) >= _changed_at(built) for file in equal)
+            is_wrapped = not is_binary(str(built)) and self._digest(built) in ran
+            if is_installed_build or is_wrapped or digest in map(self._digest, namesakes):
+                return ""
+            return f"is not {built}, although the adapter builds with `{self._build}`"
+        is_listed = not {path.name, str(path)}.isdisjoint(launch["packages"])
+        is_packaged = all(DISTRIBUTION.match(str(file)) for file in (path, *installed))
+        if not self._is_remote or equal or is_listed or is_packaged:
+            return ""
+        return f"is not what `{self._build}` has built on this machine"
+
+    @cached_property
+    def _programs_of_project(self) -> dict[str, list[Path]]:
+        """The binaries, scripts and archives in the project, by name."""
+        found: dict[str, list[Path]] = {}
+        for project in self._projects:
+            for folder, inner, names in os.walk(project):
+                if Path(folder) != project and not NOT_BUILT_HERE.isdisjoint([*inner, *names]):
+                    inner.clear()
+                    continue
+                inner[:] = [name for name in inner if name not in (".git", "node_modules")]
+                for file in (Path(folder, name) for name in names):
+                    if file.suffix in CODE_SUFFIXES or (
+                        os.access(file, os.X_OK) and file.is_file() and is_binary(str(file))
+                    ):
+                        found.setdefault(file.name, []).append(file)
+        return found
+
+
+def _digest(file: Path) -> str:
+    try:
+        return digest_of_file(file) if file.is_file() else ""
+    except OSError:
+        return ""
+
+
+def _changed_at(file: Path) -> float:
+    try:
+        return file.stat().st_ctime
+    except OSError:
+        return 0.0

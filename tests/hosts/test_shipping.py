@@ -1,0 +1,208 @@
+"""Which of the user's files go to remote hosts, and what the hosts have to install."""
+
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from splitbrain.agent.user_code import digest_of_file
+from splitbrain.backends.events import ServerProgram
+from splitbrain.backends.hosts.bundle import Bundle, placed
+from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
+from splitbrain.backends.hosts.supplies import MAX_UPLOAD_BYTES, supplies_of_nodes
+from splitbrain.campaign.plan import read_plan
+from splitbrain.errors import UsageError
+from splitbrain.judging.remarks.programs import remarks_on_programs
+from splitbrain.plugins import registry
+from splitbrain.servers.built_programs import BuiltPrograms
+from splitbrain.servers.launch import Deployment, describe
+from splitbrain.servers.shipping import supplies_of_servers
+from splitbrain.systems import Program, Service, System
+
+
+def uploaded(folder):
+    supplies = supplies_of_nodes(System, {"server": type("Own", (Service,), {"source": folder})}, {})
+    return names_in(supplies.bundle, folder)
+
+
+def names_in(bundle, folder):
+    return {str(file.relative_to(folder)) for file in bundle.files}
+
+
+def test_hidden_files_environments_and_stored_runs_stay_here(tmp_path):
+    program = {"server.py", "pages/größe 1.html", "store/__init__.py"}
+    for name in (*program, ".env", ".git/config", "env/pyvenv.cfg", "env/bin/pip", "store/own/1/test.json"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / "store/own/latest").symlink_to("1")
+    (tmp_path / "pages/cycle").symlink_to("..")
+    (tmp_path / "dangling").symlink_to("nowhere")
+    assert uploaded(tmp_path) == program
+
+
+def test_a_folder_that_is_too_large_is_refused(tmp_path):
+    with (tmp_path / "film").open("wb") as file:
+        file.truncate(MAX_UPLOAD_BYTES + 1)
+    with pytest.raises(UsageError, match="a folder of its own"):
+        uploaded(tmp_path)
+
+
+def test_the_script_of_a_command_is_uploaded_but_not_its_interpreter(tmp_path):
+    script = Path(tmp_path, "node.py")
+    script.touch()
+    node = type("Own", (Program,), {"command": (sys.executable, "-u", str(script), "x" * 5000)})
+    assert supplies_of_nodes(System, {"server": node}, {}).bundle.files == {script}
+
+
+@pytest.fixture
+def project(tmp_path):
+    """A repository whose adapter is in `tests`. The files in `bin` pass for binaries."""
+    top = tmp_path / "my db"
+    others = (
+        "run.sh",
+        "lib/a.jar",
+        "lib/b.jar",
+        "conf/a b.ini",
+        "secret.key",
+        "venv/pyvenv.cfg",
+        "venv/bin/tool",
+    )
+    for name in (".git/HEAD", "tests/adapter.py", "bin/db", "next/bin/db", *others):
+        (top / name).parent.mkdir(parents=True, exist_ok=True)
+        (top / name).write_text(f"\x7fELF {name}" if "bin/" in name else name)
+        (top / name).chmod(0o755 if "bin/" in name or name == "run.sh" else 0o644)
+    return top
+
+
+@pytest.mark.parametrize(
+    ("text", "files"),
+    [
+        ("{moved}/tests/../bin/db", {"bin/db"}),
+        ("--config={moved}/conf/a b.ini", {"conf/a b.ini"}),
+        ("include file://{moved}/conf;", {"conf/a b.ini"}),
+        ("{moved}/lib/*:{moved}/bin/db", {"lib/a.jar", "lib/b.jar", "bin/db"}),
+        ("cd '{moved}' && ./run.sh", {"run.sh"}),
+        ("{top}/only-on-hosts {top}-2/bin/db /srv{top}/bin/db {top}/venv/bin/tool", set()),
+        ("/etc/passwd", set()),
+    ],
+)
+def test_what_a_command_names_is_uploaded_and_nothing_else(project, text, files):
+    bundle = Bundle([project], [project / "tests/adapter.py"])
+    moved = bundle.add_word(text.format(moved=project, top=project))
+    assert placed(moved, "/there") == text.format(moved=f"/there{project}", top=project)
+    assert names_in(bundle, project) == files
+
+
+def adapter(project, start, attributes="", settings=None):
+    """Return an adapter that builds, and the launches of its one node."""
+    file = project / "tests/adapter.py"
+    file.write_text(
+        "from splitbrain.servers import Servers\nclass Db(Servers):\n    port, build_command = 1, 'make'\n"
+        f"    def start(self, node): return [{str(start)!r}]\n    {attributes}\n"
+    )
+    system = registry.find("systems", f"{file}:Db").value
+    nodes = [("n1", "server", "127.0.0.1", "/n1")]
+    return system, describe(system, Deployment("", "register", settings or {}, 1.0, nodes))
+
+
+def test_a_bare_name_is_uploaded_if_the_path_finds_it_in_the_project(project, monkeypatch):
+    system, launches = adapter(project, "db", "def ship(self, db, order): pass")
+    assert supplies_of_servers(system, launches).requirements["n1"] == [Requirement(("db",))]
+    monkeypatch.setenv("PATH", str(project / "bin"), prepend=os.pathsep)
+    supplies = supplies_of_servers(system, launches)
+    assert (names_in(supplies.bundle, project), supplies.requirements["n1"]) == ({"bin/db"}, [])
+    assert placed(supplies.launches["n1"]["path"], "/there") == [f"/there{project}/bin"]
+
+
+def test_both_versions_of_an_upgrade_are_uploaded_with_what_is_listed(project):
+    builds = {"server.program": str(project / "bin/db"), "server.upgrade_to": str(project / "next")}
+    supplies = supplies_of_servers(*adapter(project, "db", "ship = ('../lib/a.*',)", builds))
+    assert names_in(supplies.bundle, project) == {"bin/db", "next/bin/db", "lib/a.jar"}
+    assert placed(supplies.launches["n1"]["upgraded"]["build"], "/there") == {
+        "program": f"/there{project}/next"
+    }
+
+
+def test_a_misspelt_file_in_ship_is_refused(project):
+    with pytest.raises(UsageError, match="lists 'bim', which doesn't exist"):
+        supplies_of_servers(*adapter(project, "db", "ship = ('bim',)"))
+
+
+def test_a_server_without_a_package_is_ours_unless_that_is_a_script(project):
+    attributes = "packages = {'cat': 'cat from its makers', 'ldd': 'ldd from its makers'}"
+    binary, script = supplies_of_servers(*adapter(project, "cat", attributes)).requirements["n1"]
+    assert binary.substitute.samefile(shutil.which("cat"))
+    assert (script.substitute, "is a script" in script.source) == (None, True)
+
+
+@pytest.mark.parametrize(
+    "source", ["mongodb from conda-forge", "-o Debug=1", "a; reboot", "libc6-", "./a.deb"]
+)
+def test_only_names_of_packages_reach_a_package_manager(source):
+    assert package_names(source) == []
+
+
+def test_one_message_has_all_hosts_and_the_command_of_each():
+    both = [Requirement(("etcd",), "etcd-server"), FIREWALL]
+    debian = Lack(both, "apt-get", is_root=False)
+    lacks = {"h1": debian, "h2": debian, "h3": Lack(both, "dnf", is_root=True)}
+    _, first, second = str(refuse_lacking(lacks)).splitlines()
+    assert "h1, h2 lack etcd, nft. Add --install" in first
+    assert "sudo apt-get install etcd-server nftables`" in first
+    assert "`dnf install etcd nftables`" in second
+    assert "cut" in refuse_lacking({"h1": debian._replace(requirements=[FIREWALL])}).lacks
+
+
+@pytest.mark.parametrize(
+    ("path", "is_current", "objection"),
+    [
+        ("/usr/local/bin/db", True, ""),
+        ("/usr/local/bin/db", False, "although the adapter builds"),
+        ("/usr/bin/db", False, "although the adapter builds"),
+        ("{top}/bin/db", True, ""),
+        ("{top}/bin/db", False, "differs from that file"),
+        ("/srv/a.jar", False, "although the adapter builds"),
+        ("/opt/renamed", False, "is not what `make` has built"),
+        ("/opt/listed", False, ""),
+        ("/opt/jdk/bin/java", False, ""),
+        ("/usr/sbin/a-helper", False, ""),
+    ],
+)
+def test_behind_a_script_only_the_program_that_was_built_may_run(project, path, is_current, objection):
+    script = str(project / "run.sh")
+    built = BuiltPrograms(
+        *adapter(project, script, "packages = {'listed': 'x'}"), is_remote=True, uploads=True
+    )
+    executed = {
+        script: "1",
+        path.format(top=project): digest_of_file(project / "bin/db") if is_current else "2",
+    }
+    found = built.objection([ServerProgram("n1", script, executed=executed, uploaded=(script,))])
+    assert objection in found
+    assert bool(objection) == bool(found)
+
+
+def test_a_build_of_which_nothing_reaches_the_hosts_is_no_pass(project):
+    built = BuiltPrograms(*adapter(project, "python3"), is_remote=True, uploads=False)
+    assert "ran nothing from it" in built.objection(
+        [ServerProgram("n1", "python3", executed={"/bin/python3": "1"})]
+    )
+
+
+def test_nodes_that_differ_and_half_an_upgrade_are_remarked_on():
+    def ran(node, digest, stage="old"):
+        return ServerProgram(node, "java", stage=stage, digest="0", executed={"java": "0", "db.jar": digest})
+
+    roles = dict.fromkeys(("n1", "n2"), "server")
+    different, half = remarks_on_programs([ran("n1", "a"), ran("n2", "b"), ran("n1", "c", "new")], roles)
+    assert "db.jar (sha256 a) on n1; db.jar (sha256 b) on n2" in different
+    assert "reached 1 of 2 nodes: n2 never" in half
+    whole = [ran(node, stage, stage) for node in roles for stage in ("old", "new")]
+    assert not list(remarks_on_programs(whole, roles))
+
+
+def test_the_hosts_of_a_campaign_imply_ssh(tmp_path):
+    (tmp_path / "night.toml").write_text('runs = 1\n[[tests]]\nsystem = "kv"\nhosts = "h1"\n')
+    assert {test.on for test in read_plan(tmp_path / "night.toml")[1]} == {"ssh"}
