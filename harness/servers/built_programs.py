@@ -4,8 +4,8 @@ A script can start any program, by a bare name or an absolute path, and we don't
 a file that a node executed is *another program* if
 
 - it lies in the project, and this machine has other contents at that path; or, if the adapter builds,
-- the project has a program of its name and kind, and no node ran that. A copy that was installed here after
-  the build counts as that program, since an installation may strip it; or
+- the project has another binary or archive of its name. A copy that was installed here after the build
+  counts as the same, since an installation may strip it; or
 - it is on a remote host, and this machine has no equal at its path or on the PATH. That doesn't apply to
   interpreters, to what `packages` lists, or to the programs of the host's package manager.
 
@@ -21,11 +21,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..agent.servers.builds import is_binary
-from ..agent.servers.executed import CODE_SUFFIXES
+from ..agent.servers.executed import ARCHIVE_SUFFIXES, CODE_SUFFIXES
 from ..agent.user_code import digest_of_file
 from ..backends.hosts.bundle import DISTRIBUTION, INTERPRETER, projects_of
 from ..plugins.build_commands import build_command_of
-from .shipping import local_path
+from .shipping import is_packaged, local_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -50,7 +50,6 @@ class BuiltPrograms:
 
     def objection(self, programs: Sequence[ServerProgram]) -> str:
         """Return why the run is no test of the code here, and what to do, or else ""."""
-        ran = {digest for program in programs for digest in program.executed.values()}
         asked = [program for program in programs if self._has_to_run_the_build(program)]
         for program in programs:
             for name, digest in program.executed.items():
@@ -60,7 +59,7 @@ class BuiltPrograms:
                 if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):
                     why = "differs from that file on this machine"
                 elif program in asked and not INTERPRETER.fullmatch(path.name):
-                    why = self._why_not_built(path, digest, self._launches[program.node], ran)
+                    why = self._why_not_built(path, digest, self._launches[program.node])
                 if why:
                     whose = "its host's own " if self._is_remote else ""
                     return f"{program.node} ran {whose}{path}, which {why}. {self._advice}"
@@ -92,13 +91,13 @@ class BuiltPrograms:
     def _ran_a_file_of_ours(self, program: ServerProgram) -> bool:
         launch = self._launches[program.node]
         for path, digest in ((Path(name), digest) for name, digest in program.executed.items()):
-            ours = [file for file in self._installed_here(path, launch) if not DISTRIBUTION.match(str(file))]
+            ours = [file for file in self._installed_here(path, launch) if not is_packaged(file)]
             is_ours = digest in map(self._digest, (*ours, *self._programs_of_project.get(path.name, ())))
             if (is_ours or path.name in launch["packages"]) and not INTERPRETER.fullmatch(path.name):
                 return True
         return "upgraded" in launch
 
-    def _why_not_built(self, path: Path, digest: str, launch: Launch, ran: set[str]) -> str:
+    def _why_not_built(self, path: Path, digest: str, launch: Launch) -> str:
         if self._is_in_project(path) and (not self._is_remote or self._digest(path) == digest):
             return ""
         installed = self._installed_here(path, launch)
@@ -107,17 +106,24 @@ class BuiltPrograms:
         namesakes = self._programs_of_project.get(path.name, [])
         if upgrade and any(file.is_relative_to(upgrade) for file in namesakes):
             return ""  # the build is the new version, and this is the old one
-        if built := max(namesakes, key=_changed_at, default=None):
-            is_installed_build = any(_changed_at(file) >= _changed_at(built) for file in equal)
-            is_wrapped = not is_binary(str(built)) and self._digest(built) in ran
-            if is_installed_build or is_wrapped or digest in map(self._digest, namesakes):
-                return ""
-            return f"is not {built}, although the adapter builds with `{self._build}`"
-        is_listed = not {path.name, str(path)}.isdisjoint(launch["packages"])
-        is_packaged = all(DISTRIBUTION.match(str(file)) for file in (path, *installed))
-        if not self._is_remote or equal or is_listed or is_packaged:
+        if digest in map(self._digest, namesakes):
             return ""
-        return f"is not what `{self._build}` has built on this machine"
+        if namesakes and (path.suffix in ARCHIVE_SUFFIXES or path.suffix not in CODE_SUFFIXES):
+            built = max(namesakes, key=_changed_at)
+            is_installed_build = any(_changed_at(file) >= _changed_at(built) for file in equal)
+            return (
+                ""
+                if is_installed_build
+                else f"is not {built}, although the adapter builds with `{self._build}`"
+            )
+        is_listed = not {path.name, str(path)}.isdisjoint(launch["packages"])
+        is_excused = (
+            not self._is_remote
+            or equal
+            or is_listed
+            or (DISTRIBUTION.match(str(path)) and not namesakes and all(map(is_packaged, installed)))
+        )
+        return "" if is_excused else f"is not what `{self._build}` has built on this machine"
 
     @cached_property
     def _programs_of_project(self) -> dict[str, list[Path]]:

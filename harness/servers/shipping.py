@@ -14,7 +14,9 @@ from __future__ import annotations
 import glob
 import os
 import shutil
+import subprocess
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -46,6 +48,21 @@ def local_path(launch: Launch) -> str:
     patterns = [pattern.replace(ON_HOST, "") for pattern in launch["path"]]
     usual = search_path(patterns, os.environ.get("PATH", os.defpath), glob.glob)
     return launch["environment"].get("PATH", usual).replace(ON_HOST, "")
+
+
+@cache
+def is_packaged(path: Path) -> bool:
+    """Return whether this machine's package manager has installed a path, and not `make install`."""
+    if not DISTRIBUTION.match(str(path)):
+        return False
+    real = str(path.resolve())
+    for question in (["dpkg-query", "--search"], ["rpm", "--query", "--file"]):
+        if shutil.which(question[0]):
+            # A package may still know /usr/bin as /bin.
+            names = (real, real.removeprefix("/usr"))
+            asked = (subprocess.run([*question, name], capture_output=True, check=False) for name in names)  # noqa: S603  it only asks
+            return any(answer.returncode == 0 for answer in asked)
+    return True
 
 
 def _shipped(launch: Launch, bundle: Bundle) -> Launch:
@@ -100,10 +117,10 @@ def _program_of_build(launch: Launch) -> Path | None:
 
 def _shipped_build(launch: Launch, bundle: Bundle) -> str:
     given: str = launch["build"]["program"]
-    program = _program_of_build(launch)
-    if program is None or DISTRIBUTION.match(given):
+    named = _program_of_build(launch) if COMMON_FOLDER.fullmatch(given) else Path(given)
+    if named is None or not os.access(named, os.F_OK) or is_packaged(named):
         return given
-    return bundle.add(program if COMMON_FOLDER.fullmatch(given) else Path(given))
+    return bundle.add(named)
 
 
 def _requirements(launch: Launch, bundle: Bundle) -> Iterator[Requirement]:
@@ -114,6 +131,8 @@ def _requirements(launch: Launch, bundle: Bundle) -> Iterator[Requirement]:
             yield Requirement((given,), advice, substitute=_program_of_build(launch))
         return
     shipped = {file.name for file in bundle.files if os.access(file, os.X_OK)}
+    if not launch["user"] and "python3" not in launch["packages"]:
+        shipped.add("python3")  # the agent's, which only the login may run
     for name, source in (dict.fromkeys(_bare_names(launch), "") | launch["packages"]).items():
         if name in shipped or ON_HOST in name:
             continue

@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-CODE_SUFFIXES = (".jar", ".war", ".dll", ".py", ".pyz", ".js", ".mjs", ".rb", ".pl", ".php", ".sh", ".wasm")
+ARCHIVE_SUFFIXES = (".jar", ".war", ".dll", ".pyz", ".wasm")
+CODE_SUFFIXES = (*ARCHIVE_SUFFIXES, ".py", ".js", ".mjs", ".rb", ".pl", ".php", ".sh")
 TCP_LISTEN = "0A"
 
 
@@ -31,14 +32,14 @@ class Executed:
 
     def files_of(self, pids: Sequence[int], program: str) -> dict[str, str]:
         """Return the digests of what some processes execute, and of the program that began them, by path."""
-        sources = {os.path.realpath(program): Path(program)}
+        sources = {os.path.realpath(program): Path(program)} if self._counts(Path(program)) else {}
         for pid in pids:
             with suppress(OSError):  # it has ended, or hides from us
                 sources.update(self._sources(Path(f"/proc/{pid}")))
         return {
             path: digest
             for path, source in sources.items()
-            if not Path(path).is_relative_to(self._node_folder) and (digest := self._digest(source))
+            if self._counts(Path(path)) and (digest := self._digest(source))
         }
 
     def listener_of(self, pids: Sequence[int], port: int) -> str:
@@ -60,13 +61,20 @@ class Executed:
         if arguments[0].startswith("/") and not os.access(process / "exe", os.F_OK):
             yield arguments[0], Path(arguments[0])
         for word in (word for argument in arguments[1:] for word in argument.split(os.pathsep)):
-            if word.endswith(CODE_SUFFIXES):
-                yield os.path.realpath(process / "cwd" / word), process / "cwd" / word
+            # The kernel gives a script's path to its interpreter as the first argument.
+            if word.endswith(CODE_SUFFIXES) or word == arguments[1]:
+                file = Path(os.path.normpath((process / "cwd").readlink() / word))
+                if self._counts(file) and (word.endswith(CODE_SUFFIXES) or os.access(file, os.X_OK)):
+                    yield os.path.realpath(file), file
         yield str((process / "exe").readlink()).removesuffix(" (deleted)"), process / "exe"
         for line in (process / "maps").read_bytes().splitlines() if self._user_folders else ():
             _, rights, *_, path = os.fsdecode(line).split(maxsplit=5)
             if "x" in rights and path.startswith(self._user_folders):
                 yield path, Path(path)
+
+    def _counts(self, file: Path) -> bool:
+        """Decide by the path alone: a call on the node's faulty disk may hang."""
+        return not file.is_relative_to(self._node_folder)
 
     def _digest(self, source: Path) -> str:
         with suppress(OSError):

@@ -102,6 +102,8 @@ class ServerProcess(NodeProcess):
         self._build = self._started_build = 0
         self._versions: dict[int, str] = {}
         self._executed = Executed(Path(launch["folder"]).parent, site.projects)
+        self._listeners: dict[int, str] = {}
+        """By build, the digest of the binary that listens. The kernel is slow to list its sockets."""
         self._terminated: Callable[[str], None] | None = None
         self._unhealthy = ""
         self._server_pid: int | None = None
@@ -200,16 +202,18 @@ class ServerProcess(NodeProcess):
             "version": self._versions.get(self._started_build, ""),
             "stage": ("old", "new")[self._started_build] if len(self._builds) > 1 else "",
         }
-        if not program["image"]:  # which has a digest of its own
+        # An image has a digest of its own, and a process that a fault holds may not answer for its memory.
+        if not program["image"] and not incarnation.stopped:
             pids = process_tree.descendants(incarnation.pid)
             files = self._executed.files_of(pids, program["path"])
-            report["digest"] = self._executed.listener_of(pids, self.launch["port"])
-            uploaded = {
-                path.removeprefix(bundle): files.pop(path)
-                for path in tuple(files)
-                if bundle and path.startswith(bundle)
+            if self.launch["port"] and not self._listeners.get(self._started_build):
+                self._listeners[self._started_build] = self._executed.listener_of(pids, self.launch["port"])
+            report["digest"] = self._listeners.get(self._started_build, "")
+            of_host = {
+                path: files.pop(path) for path in tuple(files) if not (bundle and path.startswith(bundle))
             }
-            report["executed"], report["uploaded"] = uploaded | files, sorted(uploaded.keys() - files.keys())
+            uploaded = {path.removeprefix(bundle): digest for path, digest in files.items()}
+            report |= {"executed": uploaded | of_host, "uploaded": sorted(uploaded.keys() - of_host.keys())}
         self._site.tell({"program": report})
 
     def _advice_on_uploads(self, log: str) -> str:

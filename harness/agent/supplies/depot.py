@@ -19,6 +19,7 @@ from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..bootstrap import PYTHON
 from ..servers.builds import SBIN, search_path
 from .bundle import HostBundle
 from .packages import install_packages, package_manager
@@ -64,7 +65,8 @@ class Depot:
 
         `copies` has folders, each with some files. If the host has one of those, the folder is listed.
         """
-        folders = os.pathsep.join([search_path(path, os.environ.get("PATH", os.defpath), glob.glob), *SBIN])
+        installed = os.pathsep.join(folder for folder in os.get_exec_path() if PYTHON not in folder)
+        folders = os.pathsep.join([search_path(path, installed, glob.glob), *SBIN])
         copied = [folder for folder, files in copies.items() if any(map(os.path.isfile, files))]
         return {
             "machine": platform.machine(),

@@ -77,6 +77,7 @@ class Bundle:
     """Those that have to exist, even if they are empty."""
     listed: list[Path] = field(default_factory=list)
     """What `ship` names."""
+    _walked: set[Path] = field(default_factory=set)
     _size: int = 0
 
     @classmethod
@@ -93,11 +94,12 @@ class Bundle:
         # The way to `tests/../bin` leads through `tests`.
         self.folders.update(_normal(step.parent) for step in (path, *path.parents) if step.name == "..")
         plain = _normal(path)
-        if plain.is_dir():
+        if not plain.is_dir():
+            self._take([plain, *files_beside([plain], [str(plain)])], plain)
+        elif plain not in self._walked:  # each node names it
+            self._walked.add(plain)
             self.folders.add(plain)
             self._take(files_under(plain), plain)
-        else:
-            self._take([plain, *files_beside([plain], [str(plain)])], plain)
         return f"{ON_HOST}{path}"
 
     def add_word(self, word: str) -> str:

@@ -117,7 +117,7 @@ class Remote:
         """The pending step: the `login`, `python`, an `upload`, the `ports`, the `packages`, or none."""
         self.answer: Mapping[str, Any] = {}
         """The agent's answer to the last order of `ask`."""
-        self._awaits_python = False
+        self._awaits_python = self._was_asked = False
         self._python_pieces: Iterator[bytes] | None = None
         name, self._logins, self._since = host.name.rpartition("/")[2], logins, logins.clock()
         self._log = logins.folder / f"{name}.log"
@@ -138,6 +138,7 @@ class Remote:
     def ask(self, step: str, order: Mapping[str, Any]) -> None:
         """Give the agent's depot an order. `step` is pending until `answer` has come."""
         self._reached(step)
+        self._was_asked = True
         self.pipe.write({"supply": order})
         if self.ended:
             self._end()
@@ -219,7 +220,7 @@ class Remote:
 
     def _end(self) -> None:
         self.ended = True
-        is_deploying = bool(self.answer) or (self.step == "python" and self._python_pieces is not None)
+        is_deploying = self._was_asked or (self.step == "python" and self._python_pieces is not None)
         if self.step and self.failure is None and is_deploying:
             why = ": ".join(filter(None, ("the connection broke", self.last_words().rpartition("\n")[2])))
             self.failure = HostFailure(self.step, why, "Try again.", passing=True)

@@ -17,6 +17,7 @@ from splitbrain.systems.external import OWN_PROCESS, WHOLE_PROGRAM, External
 
 from ...agent.user_code import digest_of_package
 from ...errors import UsageError
+from ...plugins.local_files import adapter_files
 from ...plugins.source_files import is_ours
 from ..capabilities import can
 from .bundle import INTERPRETER, Bundle, files_under
@@ -74,7 +75,7 @@ def _add_command(bundle: Bundle, node: Any) -> None:
     for word in map(str, command):
         bundle.add_word(word)
         if can(node, OWN_PROCESS):
-            bundle.folders.add(node.command_folder())
+            bundle.folders.update(file.resolve().parent for file in adapter_files(node))
             if word and os.path.exists(path := Path(node.command_folder(), word)):  # noqa: PTH110  unlike Path's, it never raises
                 bundle.add_word(str(path))
 
