@@ -155,8 +155,6 @@ def judge(
     if spec.endpoints:
         of_parts += parts.remarks_on_what_is_left(outcome)
     if is_adapter(resolved.system):
-        of_parts += remarks_on_programs(outcome.programs, {member.name: member.role for member in members})
-        of_parts += remarks_on_shared_hosts(resolved.cluster(spec).shared_hosts)
         of_parts += parts.remarks_on_idle_time(spec, outcome, results)
         beyond_the_claims = beyond_the_claims or parts.beyond_roles(resolved.system, outcome.faults, members)
     remarks: list[Callable[[], Iterable[str]]] = [
@@ -197,6 +195,8 @@ def judge(
             *remarks_on_elections(resolved.system, members, notes, violations),
             *facts.errors,
             *of_parts,
+            *remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
+            *remarks_on_shared_hosts(resolved.cluster(spec).shared_hosts),
             *chain.from_iterable(optional.sentences("A remark", source) for source in remarks),
             *optional.remarks,
         ],

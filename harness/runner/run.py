@@ -165,9 +165,7 @@ def _perform(
         return run.crash.summary if run.crash else live_check().violation()
 
     try:
-        backend.open()
-        if why := wrong_program():
-            raise UsageError(why)
+        _open(backend, wrong_program)
         write_starts(directory, backend.launches)
         workload = resolved.workload_for(spec)  # one for all phases: its last operations depend on the others
         recorder = FactRecorder(history, spec, resolved)
@@ -283,6 +281,13 @@ def _crashed_while_forming(backend: ProcessCluster) -> Outcome | None:
         clock=backend.origin,
         programs=tuple(backend.programs),
     )
+
+
+def _open(backend: ProcessCluster, wrong_program: Callable[[], str]) -> None:
+    """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
+    backend.open()
+    if why := wrong_program():
+        raise UsageError(why)
 
 
 def first_crash(exits: Sequence[NodeExited]) -> str | None:
