@@ -68,7 +68,7 @@ class Log:
         for question in questions:
             answers: dict[Choice, Alternative] = {}
             for each in question.alternatives:
-                if not self.names.has(each.choice):
+                if not self.names.settles(each.choice):
                     answers.setdefault(each.choice, each)
             is_ignored = question.assumed.ignored and ANY in self.names.ignored
             if (answers or question.is_required) and not is_ignored:

@@ -37,9 +37,11 @@ class Names(NamedTuple):
         text = told if isinstance(told, str) else show(told)
         return self.words.get(text, told)
 
-    def has(self, choice: Choice) -> bool:
-        """Return whether all options of a choice are among these."""
+    def settles(self, choice: Choice) -> bool:
+        """Return whether all options of a choice are among these, or one would replace a mapped field."""
         chosen = self.choosing(choice)
+        if any(not chosen.fields[role].startswith(field) for role, field in self.fields.items()):
+            return True
         return (chosen.fields, chosen.words, {*chosen.ignored}) == (self.fields, self.words, {*self.ignored})
 
     def choosing(self, choice: Choice) -> Names:

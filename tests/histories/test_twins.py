@@ -69,7 +69,7 @@ def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
 
 
 @pytest.mark.parametrize("place", [0, -1], ids=["first", "last"])
-@pytest.mark.parametrize("seeds", [range(8), pytest.param(MORE, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [(*range(8), 10004), pytest.param(MORE, marks=pytest.mark.slow)])
 def test_a_user_who_pastes_any_offer_comes_to_an_end_and_sees_what_it_hid(seeds, place, tmp_path):
     twins = (write_twin(seed, tmp_path) for seed in seeds)
     fates = Counter(pasted(twin, place) for twin in twins if judge(twin)[0] == "unknown")

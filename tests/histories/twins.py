@@ -386,7 +386,6 @@ def true_answers(twin, *reasons):
     answers = []
     for reason in reasons:
         answers += [answer for question in questions_in(reason) for answer in question]
-        answers += map(_pairs, re.findall(r"\((--.*?)\)", reason.partition("Open: whether")[2]))
     return _options(answer for answer in answers if all(_is_true(reading, *pair) for pair in answer))
 
 
