@@ -109,7 +109,7 @@ nightly:
 	$(if $(TESTS),. .ci/environment && $(BIN)/pytest -m nightly --timeout 3600 $(TESTS),.ci/night $(DATE))
 
 mutants: $(VENV)/installed
-	for area in fast search isolation verifier; do $(BIN)/python benchmarks/mutants.py $$area || exit; done
+	for area in fast search isolation verifier; do $(BIN)/python benchmarks/mutants.py --store $$area || exit; done
 
 lint: $(VENV)/installed
 	$(BIN)/ruff check .

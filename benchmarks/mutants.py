@@ -4,14 +4,17 @@ The mutants are those of `splitbrain mutate`: a comparison is moved by one, a co
 false, or a reset is dropped. Each is put into effect in a process of its own, which runs those tests of its
 area that every push runs, with uncompiled kernels. No file is changed.
 
-A survivor is printed with its place. If it changes a verdict or a proof, find a small history that shows
-this, and add it to the area's `hard_cases.jsonl`. Many only change the speed, or nothing.
+Many survivors change only the speed, a sentence, or nothing. So each is judged by its verdicts: the checker
+and the verifier decide some thousand drawn histories with it and without it. If a verdict differs, or it
+raises or hangs, `--store` adds the shortest such history to the tests. The histories are small, so a mutant
+of code that only long ones reach is counted as harmless.
 """
 
 from __future__ import annotations
 
 import argparse
 import inspect
+import json
 import os
 import re
 import signal
@@ -19,13 +22,14 @@ import sys
 import time
 import traceback
 from contextlib import nullcontext
+from functools import cache, partial
 from importlib import import_module
 from itertools import takewhile
 from pathlib import Path
 from pkgutil import walk_packages
 from random import Random
 from tempfile import TemporaryFile
-from typing import IO, TYPE_CHECKING, NamedTuple
+from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
@@ -33,10 +37,11 @@ from splitbrain.kernels.runtime import uncompiled
 from splitbrain.mutate.mutants import Mutant, mutants_in
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from types import FunctionType
+    from collections.abc import Callable, Iterator
+    from types import FunctionType, ModuleType
 
 TESTS = Path(__file__).parents[1] / "tests" / "checkers"
+STORED_CASES = TESTS / "oracles/mutant_cases.jsonl"
 NEEDS_COMPILING = re.compile("compiled|greedy_search_finds_most")
 """The tests that compare compiled code with its source, or that take minutes without it."""
 SLOWDOWN = 3
@@ -48,6 +53,8 @@ class Area(NamedTuple):
 
     package: str
     tests: tuple[str, ...]
+    sources: tuple[str, ...] = ("of_data_types", "of_workloads")
+    """The functions of `drawn_cases.py` whose histories reach it."""
 
 
 AREAS = {
@@ -65,7 +72,7 @@ AREAS = {
         "linearizability.search",
         ("linearizability/search/test_hard_cases.py", "linearizability/search", "differential"),
     ),
-    "isolation": Area("isolation", ("isolation/test_hard_cases.py", "isolation")),
+    "isolation": Area("isolation", ("isolation/test_hard_cases.py", "isolation"), ("of_transactions",) * 4),
     "verifier": Area(
         "verifier",
         (
@@ -77,6 +84,7 @@ AREAS = {
             "differential/test_windows.py",
             "isolation",
         ),
+        ("of_data_types", "of_workloads", "of_transactions", "of_properties"),
     ),
 }
 
@@ -101,8 +109,10 @@ def functions_of(area: Area) -> Iterator[FunctionType]:
                     yield function
 
 
-def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> tuple[bool, float]:
-    """Return whether the tests pass within `limit` processor seconds, unless that is 0, and their time."""
+def in_child(
+    work: Callable[[], int], mutant: Mutant | None, limit: float, output: IO[str]
+) -> tuple[bool, float]:
+    """Return whether `work` returns 0 within `limit` processor seconds, unless that is 0, and its time."""
     child = os.fork()
     if child == 0:
         code = 1
@@ -110,14 +120,9 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
             signal.setitimer(signal.ITIMER_PROF, limit)  # its signal ends the process
             for stream in (sys.stdout, sys.stderr):
                 os.dup2(output.fileno(), stream.fileno())
-            os.environ.pop("SPLITBRAIN_REQUIRE", None)  # some tests skip without compiled code
-            options = ["-x", "-p", "no:cacheprovider", "-m", "every_push or not (slow or nightly)"]
-            options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
             # Compiled code would run in place of the mutant.
             with uncompiled(), nullcontext() if mutant is None else mutant.applied():
-                code = pytest.main(
-                    [*options, *(str(TESTS / each) for each in area.tests)], [WithoutCompiledCode()]
-                )
+                code = work()
         except Exception:  # noqa: BLE001 - the child must not return into its parent's loop
             traceback.print_exc()
         finally:
@@ -127,28 +132,93 @@ def passes(area: Area, mutant: Mutant | None, limit: float, output: IO[str]) -> 
     return status == 0, usage.ru_utime + usage.ru_stime
 
 
+def run_tests(area: Area) -> int:
+    os.environ.pop("SPLITBRAIN_REQUIRE", None)  # some tests skip without compiled code
+    options = ["-x", "-p", "no:cacheprovider", "-m", "every_push or not (slow or nightly)"]
+    options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
+    paths = (str(TESTS / path) for path in ("oracles/test_mutant_cases.py", *area.tests))
+    return pytest.main([*options, *paths], [WithoutCompiledCode()])
+
+
+class Comparison:
+    """Drawn cases, the shortest first, with the verdicts of the unchanged code.
+
+    Only children decide them, so that no cache of this process answers in place of a mutant.
+    """
+
+    def __init__(self, area: Area, seed: int, count: int) -> None:
+        def draw() -> int:
+            module = _drawn_cases()
+            for case in module.draw_cases([getattr(module, name) for name in area.sources], seed, count):
+                if (verdicts := module.verdicts(case))[0] != "unknown":
+                    print(json.dumps({"verdicts": verdicts, **case}))
+            return 0
+
+        is_sound, self._seconds, lines = _printed(draw, None, 0)
+        if not is_sound:
+            raise RuntimeError("\n".join(["a drawn case fails without a mutant:", *lines[-20:]]))
+        self.cases: list[dict[str, Any]] = [json.loads(line) for line in sorted(lines, key=len)]
+
+    def first_difference(self, mutant: Mutant) -> dict[str, Any] | None:
+        """Return the shortest case to which a mutant gives another verdict, or none at all."""
+
+        def compare() -> int:
+            for number, case in enumerate(self.cases):
+                print(number, flush=True)
+                verdicts = _drawn_cases().verdicts(case)
+                # An algorithm that was forced may give a history up. That costs users only time.
+                may_give_up = case.get("options", {}).get("method", "auto") != "auto"
+                if verdicts != case["verdicts"] and not (may_give_up and verdicts == ["unknown"]):
+                    return 1
+            return 0
+
+        agrees, _, lines = _printed(compare, mutant, SLOWDOWN * self._seconds)
+        return None if agrees else self.cases[int([line for line in lines if line.isdecimal()][-1])]
+
+
+@cache
+def _drawn_cases() -> ModuleType:
+    sys.path += [str(TESTS / folder) for folder in ("differential", "isolation", "oracles")]
+    return import_module("drawn_cases")
+
+
+def _printed(work: Callable[[], int], mutant: Mutant | None, limit: float) -> tuple[bool, float, list[str]]:
+    with TemporaryFile("w+") as output:
+        succeeded, seconds = in_child(work, mutant, limit, output)
+        output.seek(0)
+        return succeeded, seconds, output.read().splitlines()
+
+
 def rank(mutant: Mutant, seed: int) -> float:
     """Return a mutant's place in the draw. It depends on no other function, so commits can be compared."""
     return Random(f"{seed} {mutant.function.__module__} {mutant.method} {mutant.number}").random()
 
 
-def measure(name: str, sample: int, seed: int, minutes: float) -> None:
-    area, deadline = AREAS[name], time.monotonic() + 60 * minutes
-    mutants = mutants_in(set(functions_of(area)))
-    drawn = sorted(mutants, key=lambda each: rank(each, seed))[:sample]
-    killed = tried = 0
-    with TemporaryFile("w+") as output:
-        is_sound, seconds = passes(area, None, 0, output)
-        if not is_sound:
-            output.seek(0)
-            raise RuntimeError(f"the tests of {name} fail without a mutant:\n{output.read()}")
-        for mutant in takewhile(lambda _: time.monotonic() < deadline, drawn):
-            tried += 1
-            if passes(area, mutant, SLOWDOWN * seconds, output)[0]:
-                print(f"survived: {Path(mutant.file).name}:{mutant.line} {mutant.description}", flush=True)
-            else:
-                killed += 1
-    print(f"{name}: {killed} of {tried} killed, drawn from {len(mutants):,} with seed {seed}", flush=True)
+def measure(name: str, options: argparse.Namespace) -> None:
+    area, deadline = AREAS[name], time.monotonic() + 60 * options.minutes
+    mutants, tests = mutants_in(set(functions_of(area))), partial(run_tests, area)
+    drawn = sorted(mutants, key=lambda mutant: rank(mutant, options.seed))[: options.sample]
+    is_sound, seconds, lines = _printed(tests, None, 0)
+    if not is_sound:
+        raise RuntimeError("\n".join([f"the tests of {name} fail without a mutant:", *lines]))
+    comparison = Comparison(area, options.seed, options.histories)
+    tried = survivors = harmful = 0
+    for mutant in takewhile(lambda _: time.monotonic() < deadline, drawn):
+        tried += 1
+        if not _printed(tests, mutant, SLOWDOWN * seconds)[0]:
+            continue
+        case, file = comparison.first_difference(mutant), Path(mutant.file)
+        survivors, harmful = survivors + 1, harmful + (case is not None)
+        outcome = "survived" if case is None else "survived, and changes a verdict"
+        print(f"{outcome}: {file.name}:{mutant.line} {mutant.description}", flush=True)
+        if case is not None and options.store:
+            with STORED_CASES.open("a") as stored:
+                print(json.dumps({"catches": f"{file.stem}: {mutant.description}", **case}), file=stored)
+    print(
+        f"{name}: of {tried} mutants, drawn from {len(mutants):,} with seed {options.seed}, {survivors} "
+        f"survived, and {harmful} of those changed a verdict on {len(comparison.cases):,} histories",
+        flush=True,
+    )
 
 
 if __name__ == "__main__":
@@ -157,8 +227,10 @@ if __name__ == "__main__":
     parser.add_argument("--sample", type=int, default=100, help="mutants for each area")
     parser.add_argument("--seed", type=int, default=int(time.time()) // 86_400, help="another one each day")
     parser.add_argument("--minutes", type=float, default=18, help="then an area begins no further mutant")
+    parser.add_argument("--histories", type=int, default=50, help="for each type, model, level or property")
+    parser.add_argument("--store", action="store_true", help="add a test for each verdict that changed")
     arguments = parser.parse_args()
     if unknown := set(arguments.areas) - AREAS.keys():
         parser.error(f"there is no area {min(unknown)}")
     for each in arguments.areas or AREAS:
-        measure(each, arguments.sample, arguments.seed, arguments.minutes)
+        measure(each, arguments)
