@@ -21,7 +21,7 @@ myst_heading_anchors = 3
 highlight_language = "text"
 
 SIDEBAR = {
-    "Start": "docs/install docs/tutorial/README docs/jepsen docs/results",
+    "Start": "docs/install docs/tutorial/README docs/jepsen docs/results docs/verdicts",
     "Check": "docs/histories docs/transactions docs/models",
     "Test": "docs/servers docs/faults docs/ssh docs/running-systems docs/applications docs/maelstrom"
     " docs/simulation docs/searching docs/ci",
