@@ -15,7 +15,8 @@ PROGRAMS = (
     *("sha256sum", "sleep", "stat", "tail", "timeout", "touch", "tr", "uname"),
     *("ip", "tc", "nft", "iptables", "iptables-restore", "iptables-save"),
 )
-PLUGINS = (
+LIBRARIES = (
+    *(f"lib/*-linux-gnu/lib{name}.so.?" for name in ("dl", "m", "pthread", "rt")),  # the rest of glibc
     "lib/openssh/sshd-*",
     "libexec/sudo/sudoers.so",
     "lib/*/security/pam_permit.so",
@@ -29,8 +30,8 @@ PLUGINS = (
 def make_usr(usr):
     """Fill a new folder. A program that this machine lacks is left out."""
     found = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in PROGRAMS)
-    plugins = [file for pattern in PLUGINS for file in Path("/usr").glob(pattern)]
-    programs = [*map(Path, filter(None, found)), *plugins]
+    libraries = [file for pattern in LIBRARIES for file in Path("/usr").glob(pattern)]
+    programs = [*map(Path, filter(None, found)), *libraries]
     for file in (*programs, *shared_libraries(programs)):
         copy = usr / os.path.relpath(file, "/usr" if file.is_relative_to("/usr") else "/")
         copy.parent.mkdir(parents=True, exist_ok=True)
