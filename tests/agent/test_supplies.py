@@ -99,3 +99,8 @@ def test_a_program_that_does_not_fit_is_explained(tmp_path):
     assert "needs the C library of" in misfit(program, environment)
     program.write_bytes(binary[:18] + bytes([243]) + binary[19:])
     assert "built for riscv64" in misfit(program, environment)
+
+
+def test_the_path_of_a_bundle_is_one_word_whatever_its_host_is_called(tmp_path):
+    (run := tmp_path / "folder/run-db1:22").mkdir(parents=True)
+    assert HostBundle(run, lambda: None, for_another_user=False).place.parent == tmp_path

@@ -14,6 +14,7 @@ import base64
 import errno
 import hashlib
 import os
+import re
 import shutil
 import tempfile
 import zlib
@@ -126,7 +127,8 @@ def _trim(cache: Path, allowed_bytes: int) -> None:
 def _new_folder(run: Path, *, for_another_user: bool) -> Path:
     """Make a private folder in the first place that allows programs."""
     places = [run, run.parents[1], *(Path(os.path.expanduser(name)) for name in SPARE_FOLDERS)]  # noqa: PTH111  unlike Path's, it never raises
-    for place in map(Path.resolve, places):
+    # A blank or a colon would split the path in LD_PRELOAD, the PATH, or a script's command.
+    for place in (place for place in map(Path.resolve, places) if re.fullmatch(r"[\w/.@+-]+", str(place))):
         with suppress(OSError):
             is_open = all(folder.stat().st_mode & 0o001 for folder in (place, *place.parents))
             if not os.statvfs(place).f_flag & os.ST_NOEXEC and (is_open or not for_another_user):
