@@ -119,3 +119,14 @@ def test_a_busy_machine_is_named_only_if_a_sanity_check_failed():
     for faults, is_named in (([fault()], False), ([UNSEEN], True)):
         remarks = judge_facts(facts(SERVED, faults=faults, ending=busy)).remarks
         assert any(busy.busy in remark for remark in remarks) is is_named
+
+
+@pytest.mark.parametrize(("is_safety_only", "weather"), [(False, ["slow"]), (True, ["lossy", "slow"])])
+def test_loss_and_delay_are_not_tested_until_the_system_has_had_to_recover_from_them(is_safety_only, weather):
+    story = facts(
+        asked("n1 n2 n3", 0, 30),
+        system=type("Partitioned", (Store,), {"tolerates": ("partition",)}),
+        faults=[fault(name="lossy"), fault(7, 8, name="partition")],
+        is_safety_only=is_safety_only,
+    )
+    assert coverage_of_faults(story, ())["not_tested"]["faults"] == weather

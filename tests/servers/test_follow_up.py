@@ -52,7 +52,7 @@ def test_a_load_that_starved_the_machine_is_halved():
     usual = prepare(RunOptions(f"{TOY}:Toy", "local", faults=(), rate=100, concurrency=6)).spec
     capacity, heavy = runs.Capacity(None), RunOptions("toy", rate=1000, concurrency=18)
     assert capacity.fitted(heavy, usual) == heavy
-    capacity.back_off(1, heavy, usual)
+    capacity.back_off(1, heavy, usual, has_served=True)
     assert capacity.fitted(heavy, usual) == RunOptions("toy", rate=500, concurrency=9)
     assert capacity.fitted(RunOptions("toy"), usual) == RunOptions("toy")
 

@@ -278,12 +278,12 @@ def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
         first += " as above"
     finals = [code(f) for f in material.functions if f.startswith("final-")]
     usual = [code(f) for f in material.functions if not f.startswith("final-")]
-    load = [
-        (
+    load = []
+    if usual:  # a node may crash before the first request
+        load.append(
             f"Let {plural(spec.concurrency, 'client')} send {listed(usual)} requests, {rate}, throughout. "
             "They never retry. The adapter has a short method for each request."
         )
-    ]
     if LOAD in spec.settings:
         load, finals = [f"Run {code(spec.settings[LOAD])} again and again."], []
     elif COMPOSE in spec.settings and not material.record.code:

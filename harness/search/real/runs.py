@@ -38,7 +38,7 @@ OF_DENSE_CASES = Pace(0.2, 0.35, 10)
 DEMANDS_KEPT = 30
 USABLE_SHARE = 0.8
 """The rest of the machine is for restarts, which cost a server more than its clients do."""
-LEAST_LOAD_FACTOR = 0.5
+LEAST_LOAD_FACTOR, LEAST_HEAVY_FACTOR = 0.5, 3.0
 
 
 def write_plan(path: Path, plan: Plan) -> str:
@@ -82,12 +82,17 @@ class Capacity:
         fits = not pace.starts_slowly or (running + 1) * fmean(self._demands) <= USABLE_SHARE * cores()
         return running < self._most and spare >= pace.spare and fits
 
-    def back_off(self, clusters: int, options: RunOptions, usual: RunSpec) -> None:
-        """Take note that a run did not serve while the machine was busy with so many clusters."""
-        self._most = max(1, min(self._most, clusters - 1))
+    def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:
+        """Take note that the machine was busy during a run, with so many clusters.
+
+        A heavy load is halved anyway. The usual load and the clusters are reduced only after an outage.
+        """
         factor = options.rate / usual.rate if options.rate and usual.rate else 1.0
-        if factor > 1 or clusters == 1:
-            self._load_factor = max(LEAST_LOAD_FACTOR, min(self._load_factor, factor / 2))
+        least = LEAST_HEAVY_FACTOR if has_served else LEAST_LOAD_FACTOR if clusters == 1 else 1.0
+        if factor > least:
+            self._load_factor = min(self._load_factor, max(least, factor / 2))
+        if not has_served:
+            self._most = max(1, min(self._most, clusters - 1))
 
     def fitted(self, options: RunOptions, usual: RunSpec) -> RunOptions:
         """Return the options of a run, with no more load than the machine has served."""

@@ -344,14 +344,15 @@ class RealSearch:
     def _take_up(self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any]) -> CaseRun:
         """Queue a follow-up if a run leaves a suspicion open. Return the run, with its `settle`."""
         case, result = case_run.case, case_run.result
+        usual = self._space.usual[case.workload].spec
+        if is_busy := "busy" in (verdict.get("context") or {}) and not planned.plan.safety_only:
+            self._capacity.back_off(
+                len(self._running) + 1, planned.options, usual, has_served=not has_outage(result)
+            )
         suspicion = self.progress.tally.suspicions.get(case.seed)
         if suspicion is None or suspicion.state != "open":
             return case_run
-        usual = self._space.usual[case.workload].spec
         following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
-        is_busy = "busy" in (verdict.get("context") or {}) and not planned.plan.safety_only
-        if is_busy:
-            self._capacity.back_off(len(self._running) + 1, planned.options, usual)
         seconds = (
             _fault_seconds(case)
             + following.plan.duration
