@@ -64,7 +64,7 @@ class StuckNodes:
             if (
                 len(ended) >= self._least_failures
                 and unexplained
-                and attempts.all.first_served(unexplained[0].ended)
+                and attempts.all.first_served(unexplained[0].invoked)
             ):
                 if has_lasted(ended, self._patience, reaches[-1].time):
                     return False

@@ -3,11 +3,12 @@
 import pytest
 from msgspec.structs import replace
 
+from splitbrain.judging.rules.exits import judge_staying_up
 from splitbrain.judging.rules.rates import judge_rates
 from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.stalls import judge_cut_off, judge_stalls
 
-from .stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome
+from .stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 
 ALL = "n1 n2 n3"
 AT_FIRST, FOLLOWERS = asked(ALL, 0, 5), asked("n2 n3", 0, 45, "fail")
@@ -38,6 +39,13 @@ def test_a_busy_machine_excuses_only_slowness(later, story, expected):
     assert (
         outcome(judge_service(facts(AT_FIRST, later, ending=ending(starved="no core"), **story))) == expected
     )
+
+
+@pytest.mark.parametrize(("status", "expected"), [("ok", "CRASH"), ("info", "busy-machine")])
+def test_a_busy_machine_excuses_no_crash_loop_while_the_other_nodes_serve(status, expected):
+    looping = worker(killed(), *(life(at, at + 1, restarts=True) for at in range(6, 45, 2)))
+    story = facts(AT_FIRST, asked(ALL, 6, 45, status), changed=[looping], ending=ending(starved="no core"))
+    assert outcome(judge_staying_up(story, 0)) == expected
 
 
 def test_an_outage_is_told_by_the_operations_of_the_node_that_can_serve():

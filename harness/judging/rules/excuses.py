@@ -190,6 +190,24 @@ def excuse_for_silence(
     """
     if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
         return excuse
+    return _excuse_of_the_run(facts, last_worked, nodes)
+
+
+def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
+    """Return why a node may keep exiting. A starved machine is no reason while the others serve."""
+    attempts = [each for each in facts.attempts.all.within(facts.horizon, facts.now) if each.node != node]
+    are_up = all(
+        life.up is not None
+        for name, other in facts.nodes.items()
+        if name != node
+        for life in other.lives[-1:]
+    )
+    if are_up and not facts.has_hosts and 2 * sum(attempt.served for attempt in attempts) > len(attempts):
+        return _excuse_of_the_run(facts, started, ())
+    return excuse_for_silence(facts, started)
+
+
+def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     if facts.errors or _may_have_a_fault_on(facts):
         return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):

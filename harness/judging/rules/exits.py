@@ -32,7 +32,14 @@ from ...backends.events import NodeExited
 from ...backends.lives import KILL, STOP, Life, NodeRecord
 from ...verdict import Cause
 from .attempts import FOREVER
-from .excuses import NOT_SKIPPED, excuse_for_exit, excuse_for_silence, hidden_damage, starvation
+from .excuses import (
+    NOT_SKIPPED,
+    excuse_for_crash_loop,
+    excuse_for_exit,
+    excuse_for_silence,
+    hidden_damage,
+    starvation,
+)
 from .facts import Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, MIN_SHARE_OF_FIRST_LIFE, OUTLIVE_FACTOR, SETTLE
@@ -267,7 +274,7 @@ def _crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objec
     if _never_worked(facts, node, last) and not starvation(facts):
         return _never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
-    excuse = excuse_for_silence(facts, last.started)
+    excuse = excuse_for_crash_loop(facts, node.name, last.started)
     if harm := excuse_for_exit(facts, node, last):
         excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}")
     return unless(excuse, violation)

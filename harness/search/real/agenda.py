@@ -29,7 +29,8 @@ class Agenda:
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
         self._waiting: list[FollowUp] = []
-        self._spent = 0.0
+        self.spent = 0.0
+        """About how many seconds the follow-ups so far take."""
         self._has_given_up = False
 
     def add(self, follow_up: FollowUp) -> None:
@@ -54,13 +55,13 @@ class Agenda:
             run.result.seconds for run in self._progress.case_runs if not run.result.is_follow_up
         )
         if not self.may_pass:
-            spent = self._spent + first.seconds
+            spent = self.spent + first.seconds
             return first if spent <= SHARE_OTHERWISE * (spent + on_new_cases) else None
         is_urgent = not has_new_cases or seconds_left < 2 * first.seconds or first.planned.has_control
-        is_affordable = self._spent <= SHARE_WHILE_IT_MAY_PASS * (self._spent + on_new_cases)
+        is_affordable = self.spent <= SHARE_WHILE_IT_MAY_PASS * (self.spent + on_new_cases)
         return first if is_urgent or is_affordable else None
 
     def begin(self, follow_up: FollowUp) -> None:
         """Take note that a follow-up is being run."""
         self._waiting.remove(follow_up)
-        self._spent += follow_up.seconds
+        self.spent += follow_up.seconds

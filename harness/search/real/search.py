@@ -64,7 +64,7 @@ class Budget:
     runs: int | None = None
     jobs: int | None = None
     overtime: float = 0.0
-    """Further seconds in which only outages are followed up, if they stand in the way of a pass."""
+    """Further seconds that the search may take because it follows up outages."""
 
 
 class _Running(NamedTuple):
@@ -197,8 +197,12 @@ class RealSearch:
         """Return how long the faults of a run that starts now may last."""
         if self._budget.seconds is None:
             return float("inf")
-        left = self._budget.seconds - (monotonic() - self._began)
+        left = self._budget.seconds + self._made_up() - (monotonic() - self._began)
         return left - self._overhead()
+
+    def _made_up(self) -> float:
+        """Return the seconds of overtime that go to new cases, because follow-ups have taken their time."""
+        return min(self._agenda.spent, self._budget.overtime / 2)
 
     def _overhead(self) -> float:
         """Return the seconds that a run takes beyond its faults: as measured, once some have ended."""
@@ -225,7 +229,7 @@ class RealSearch:
         """Return the seconds into the search at which a run is cut off."""
         if not self._keeps_time or (self.warning_about_time() and not self.progress.case_runs):
             return float("inf")
-        overtime = self._budget.overtime if is_follow_up and self._agenda.may_pass else 0.0
+        overtime = self._budget.overtime if is_follow_up and self._agenda.may_pass else self._made_up()
         return OVERTIME_FACTOR * (self._budget.seconds or 0) + overtime
 
     def _cut_off(self) -> None:
