@@ -74,10 +74,17 @@ class StalledClients:
         patience = max(self._recovery, LEAST_PATIENCE_FACTOR * self._timeout)
         if has_faults:  # a client that waited out a fault would miss the recovery
             self._next_wait, self._patient_until = now + self._recovery, 0
+        elif self._patient_until and self._answers_late():
+            self._patient_until = now + self._timeout
         elif hanging and now >= self._next_wait:
             # Each client gets one long wait. The proof of an outage needs many short ones.
             self._patient_until, self._next_wait = now + self._timeout, now + 2 * patience
         interpreter.timeout = patience if now < self._patient_until else self._timeout
+
+    def _answers_late(self) -> bool:
+        """Return whether some node's last answer reached only a patient client. Then all stay patient."""
+        answers = (track.last_served() for track in self._attempts.by_node.values())
+        return any(answer and answer.ended - answer.invoked > self._timeout for answer in answers)
 
 
 @dataclass(frozen=True, slots=True)
