@@ -9,12 +9,12 @@ run's files, and has *checkers* compare the history with a *model* of correct be
 `prepare.py` has checked the options and drawn the plan. `execute` then takes these steps:
 
 1. Make the run's folder, and write down what is about to be run (`begin_record`).
-2. Start an agent on each host, which starts that host's nodes, and wait until all are up (`backend.open`).
-3. Send operations, and inject the plan's faults (`RealRun.drive`, which takes the next two steps too).
+2. Start an agent on each host, which starts that host's nodes, and wait until all are up (`start_nodes`).
+3. Send operations, and inject the plan's faults (`drive`, whose `RealRun` takes the next two steps too).
 4. End every fault, and wait until the system serves again.
 5. Send the workload's final operations, and read each key back.
-6. Stop the nodes, fetch their logs, and undo whatever a fault has left (`backend.close`).
-7. Write down how the run went (`finish`).
+6. Stop the nodes, fetch their logs, and undo whatever a fault has left (`stop_nodes`).
+7. Write down how the run went (`complete`, `finish`).
 8. Check the history, and store the verdict (`judge_and_keep`).
 
 Step 6 is taken whatever goes wrong before it. An interrupt ends step 3 early, and the run is still judged.
@@ -27,7 +27,7 @@ import contextlib
 import shutil
 import signal
 from copy import deepcopy
-from functools import cache
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -63,6 +63,7 @@ if TYPE_CHECKING:
     from ..backends.events import NodeExited
     from ..backends.process_cluster import ProcessCluster
     from ..verdict import Verdict
+    from ..workloads.base import Workload
     from .prepare import Prepared
 
 FAILED_START = "failed-start"
@@ -147,34 +148,115 @@ def _perform(
     *,
     fail_fast: bool,
 ) -> Outcome:
-    """Drive the cluster; return how it went."""
-    spec, resolved = prepared.spec, prepared.resolved
-    backend = cluster_for(resolved, spec, directory.nodes)
-    wrong_program = source_of_launches(resolved, spec).program_check(backend)
-    trials = parts.TrialDriver(prepared, backend) if spec.plan.trials else None
-    history = Journal(directory.history)
-    faults = Journal(directory.faults)
-    stack = contextlib.ExitStack()
-    live_check = cache(
-        lambda: stack.enter_context(LiveCheckProcess(directory, backend.origin, backend.clocks))
-    )
-
-    def found() -> str | None:
-        if not fail_fast:
-            return None
-        return run.crash.summary if run.crash else live_check().violation()
-
+    """Take steps 2 to 6 of the heading; return how the run went."""
+    session = _Session(prepared, directory, interrupted, fail_fast=fail_fast)
     try:
-        _open(backend, wrong_program)
-        write_starts(directory, backend.launches)
-        workload = resolved.workload_for(spec)  # one for all phases: its last operations depend on the others
-        recorder = FactRecorder(history, spec, resolved)
+        session.start_nodes()
+        outcome = session.drive(watch)
+        session.hold_for_inspection()
+    except UsageError:
+        if not (prepared.spec.plan.known_to_start and (crashed := _crashed_while_forming(session.backend))):
+            raise
+        return crashed
+    except OSError as error:
+        raise _aborted(directory, error) from error
+    finally:
+        session.stop_nodes()
+    return session.complete(outcome)
+
+
+class _Session:
+    """The cluster and the open files of one run, with a method for each of its steps."""
+
+    def __init__(
+        self, prepared: Prepared, directory: RunDirectory, interrupted: Callable[[], bool], *, fail_fast: bool
+    ) -> None:
+        self._prepared, self._directory = prepared, directory
+        self._spec, self._resolved = prepared.spec, prepared.resolved
+        self._interrupted, self._fail_fast = interrupted, fail_fast
+        self.backend = cluster_for(self._resolved, self._spec, directory.nodes)
+        self._wrong_program = source_of_launches(self._resolved, self._spec).program_check(self.backend)
+        self._trials = parts.TrialDriver(prepared, self.backend) if self._spec.plan.trials else None
+        self._history, self._faults = Journal(directory.history), Journal(directory.faults)
+        self._helpers = contextlib.ExitStack()
+        self._run: RealRun | None = None
+
+    def start_nodes(self) -> None:
+        """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
+        self.backend.open()
+        if why := self._wrong_program():
+            raise UsageError(why)
+        write_starts(self._directory, self.backend.launches)
+
+    def drive(self, watch: Watcher) -> Outcome:
+        """Send operations under faults, heal, and read back. Return what is known while the nodes run."""
+        # One workload serves all phases: its last operations depend on the earlier ones.
+        workload = self._resolved.workload_for(self._spec)
+        recorder = self._recorder(workload)
+        phases = self._phases(workload, recorder, watch)
+        self._run = RealRun(phases, recorder, self.backend, self._spec, workload, violation=self._violation)
+        if self._trials:
+            self._trials.drive(phases, workload)
+        ending = self._run.drive()
+        course, stopped = phases.course(), self._reason_to_stop()
+        nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
+        exit_errors = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
+        remarks = [remark for remark in course.remarks if remark not in exit_errors]
+        return Outcome(
+            ended=course.ended,
+            interrupted=course.interrupted,
+            lost=course.lost,
+            stopped=stopped,
+            faults=tuple(phases.nemesis.status.records),
+            nodes=nodes,
+            ending=ending,
+            remarks=(*remarks, *phases.interpreter.remarks),
+        )
+
+    def hold_for_inspection(self) -> None:
+        """Keep the nodes running, if the user has asked for that."""
+        if (say := self._prepared.leave_running) is not None and not self._interrupted():
+            hold(self.backend, self._spec, say=say, interrupted=self._interrupted, violation=self._violation)
+
+    def stop_nodes(self) -> None:
+        """Tear the cluster down, and close the run's files."""
+        self._helpers.close()
+        self.backend.close()
+        self._history.close()
+        self._faults.close()
+
+    def complete(self, outcome: Outcome) -> Outcome:
+        """Store the trials, and add to an outcome what is known only after the tear-down."""
+        backend, trials = self.backend, self._trials
+        if trials:
+            trials.write(self._directory)
+        return replace(
+            outcome,
+            faults=(*outcome.faults, *(trials.faults if trials else ())),
+            skips=tuple(backend.skips),
+            not_skipped=backend.skipper.obstacle if backend.skipper else "",
+            left_behind=backend.placement.left_behind,
+            inspection=backend.placement.remarks,
+            crash_points=with_hits(backend.crash_points, outcome.faults),
+            clock=backend.origin,
+            hosts=tuple(backend.clocks),
+            programs=tuple(backend.programs),
+            wrong_program=self._wrong_program(),
+        )
+
+    def _recorder(self, workload: Workload) -> FactRecorder:
+        recorder = FactRecorder(self._history, self._spec, self._resolved)
 
         def take_note(node: str, kind: str, fields: Mapping[str, Any]) -> None:
             workload.take_note(node, kind, fields)
-            recorder.take_note(node, kind, fields, backend.now())
+            recorder.take_note(node, kind, fields, self.backend.now())
 
-        backend.on_note = take_note
+        self.backend.on_note = take_note
+        return recorder
+
+    def _phases(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Phases:
+        """Connect the clients and the nemesis to the cluster."""
+        spec, resolved, backend, trials = self._spec, self._resolved, self.backend, self._trials
         stalled = StalledClients(spec, resolved, recorder.attempts)
         interpreter = interpreter_for(
             spec,
@@ -188,66 +270,32 @@ def _perform(
             resolved,
             backend,
             interpreter,
-            faults.append,
+            self._faults.append,
             served=lambda: interpreter.ok,
             probes=not spec.plan.safety_only,
             repeats_lost_probes=True,
         )
-        phases = Phases(
+        return Phases(
             backend,
             interpreter,
             nemesis,
-            lambda: interrupted() or found() is not None,
+            lambda: self._interrupted() or self._reason_to_stop() is not None,
             stalled.watching(watch),
             fail_fast=False,
         )
-        run = RealRun(phases, recorder, backend, spec, workload, violation=lambda: live_check().violation())
-        if trials:
-            trials.drive(phases, workload)
-        ending = run.drive()
-        course, stopped = phases.course(), found()
-        nodes = deepcopy(tuple(backend.records.values()))  # before the tear-down ends them
-        if prepared.leave_running is not None and not interrupted():
-            hold(
-                backend,
-                spec,
-                say=prepared.leave_running,
-                interrupted=interrupted,
-                violation=lambda: live_check().violation(),
-            )
-    except UsageError:
-        if not (spec.plan.known_to_start and (crashed := _crashed_while_forming(backend))):
-            raise
-        return crashed
-    except OSError as error:
-        raise _aborted(directory, error) from error
-    finally:
-        stack.close()
-        backend.close()
-        history.close()
-        faults.close()
-    if trials:
-        trials.write(directory)
-    of_exits = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
-    return Outcome(
-        ended=course.ended,
-        interrupted=course.interrupted,
-        lost=course.lost,
-        stopped=stopped,
-        faults=(*nemesis.status.records, *(trials.faults if trials else ())),
-        nodes=nodes,
-        skips=tuple(backend.skips),
-        not_skipped=backend.skipper.obstacle if backend.skipper else "",
-        ending=ending,
-        left_behind=backend.placement.left_behind,
-        inspection=backend.placement.remarks,
-        crash_points=with_hits(backend.crash_points, nemesis.status.records),
-        remarks=(*(remark for remark in course.remarks if remark not in of_exits), *interpreter.remarks),
-        clock=backend.origin,
-        hosts=tuple(backend.clocks),
-        programs=tuple(backend.programs),
-        wrong_program=wrong_program(),
-    )
+
+    @cached_property
+    def _live_check(self) -> LiveCheckProcess:
+        process = LiveCheckProcess(self._directory, self.backend.origin, self.backend.clocks)
+        return self._helpers.enter_context(process)
+
+    def _violation(self) -> str | None:
+        return self._live_check.violation()
+
+    def _reason_to_stop(self) -> str | None:
+        if not self._fail_fast:
+            return None
+        return self._run.crash.summary if self._run and self._run.crash else self._violation()
 
 
 def _aborted(directory: RunDirectory, error: OSError) -> Exception:
@@ -281,13 +329,6 @@ def _crashed_while_forming(backend: ProcessCluster) -> Outcome | None:
         clock=backend.origin,
         programs=tuple(backend.programs),
     )
-
-
-def _open(backend: ProcessCluster, wrong_program: Callable[[], str]) -> None:
-    """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
-    backend.open()
-    if why := wrong_program():
-        raise UsageError(why)
 
 
 def first_crash(exits: Sequence[NodeExited]) -> str | None:
