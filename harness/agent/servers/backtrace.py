@@ -3,6 +3,8 @@
 That needs elfutils or gdb on the host, and a `kernel.core_pattern` that puts dumps into the working
 directory. Running every server under a debugger was rejected: it changes timing, and pauses and clock faults
 trace too.
+
+Only the server may dump core. Its set-up, its version command and other commands in its folders may not.
 """
 
 from __future__ import annotations
@@ -42,6 +44,11 @@ def allow_core_dumps() -> None:
     if _dump_names():
         most = MAX_CORE_BYTES if hard == resource.RLIM_INFINITY else min(hard, MAX_CORE_BYTES)
         resource.setrlimit(resource.RLIMIT_CORE, (most, hard))
+
+
+def forbid_core_dumps() -> None:
+    """Keep this process and its children from leaving a dump, which would be taken for the server's."""
+    resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
 
 
 def backtrace(folders: Iterable[Path], program: str) -> str:

@@ -38,7 +38,7 @@ from ..clock.static_clocks import Tracer
 from ..event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
 from ..json_pipe import JsonPipe
 from .account import Account
-from .backtrace import allow_core_dumps
+from .backtrace import allow_core_dumps, forbid_core_dumps
 from .container import Container, Created
 from .events import variables
 from .prepared import PreparedFolder
@@ -203,7 +203,7 @@ class Launcher:
             if "SPLITBRAIN_CLOCK_VDSO" in environment:
                 self._tracer = Tracer(environment)
         try:
-            self._child = self._start(command, environment, config["folder"], sys.stderr)
+            self._child = self._start(command, environment, config["folder"], sys.stderr, is_server=is_server)
         except (OSError, subprocess.SubprocessError) as error:
             self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', None) or error}")
         if is_server:
@@ -224,7 +224,13 @@ class Launcher:
         return {**environment, **clock, "LD_PRELOAD": preloaded.strip()}
 
     def _start(
-        self, command: list[str], environment: dict[str, str], folder: str, output: IO[Any]
+        self,
+        command: list[str],
+        environment: dict[str, str],
+        folder: str,
+        output: IO[Any],
+        *,
+        is_server: bool = False,
     ) -> subprocess.Popen[bytes] | Created:
         if "container" in self._config:
             self._container = self._container or Container(self._config)
@@ -241,7 +247,7 @@ class Launcher:
             env={name: os.environ[name] for name in ("PATH", MARK) if name in os.environ}
             if sandbox
             else environment,
-            preexec_fn=self._enter,  # noqa: PLW1509  this process has one thread
+            preexec_fn=lambda: self._enter(is_server=is_server),  # noqa: PLW1509  this process has one thread
         )
 
     def _log_pipe(self) -> int:
@@ -261,10 +267,12 @@ class Launcher:
             if self._log is not None:
                 os.write(2, os.read(self._log, 1 << 20))
 
-    def _enter(self) -> None:
+    def _enter(self, *, is_server: bool) -> None:
         if self._tracer is not None:
             self._tracer.attach()
-        if not self._config["sandbox"]:  # a debugger of the host would not find an image's libraries
+        if not is_server:
+            forbid_core_dumps()
+        elif not self._config["sandbox"]:  # a debugger of the host would not find an image's libraries
             allow_core_dumps()
         self._account.become()
         process_tree.die_with_parent()
