@@ -106,6 +106,12 @@ class Fault(ABC):
     """Whether its injection may take long, so that its time counts from the end of that."""
     is_maintenance: ClassVar[bool] = False
     """Whether it is a task of an operator, such as a compaction, which goes on beside other faults."""
+    cuts_power: ClassVar[bool] = False
+    """Whether its nodes lose what they have not synced."""
+    needs_true_time: ClassVar[bool] = True
+    """Whether `--skip-idle` must not skip time while it is on, as during a delay of packets."""
+    by_hand: ClassVar[tuple[str, ...]] = ()
+    """How to begin and end it, for a bug report: `("freeze {nodes} with SIGSTOP", "send SIGCONT")`."""
     asks: ClassVar[tuple[str, ...]] = ()
     """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None
@@ -171,7 +177,9 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
         raise UsageError(
             f"The fault {name} is not available on {backend}; use --on {' or --on '.join(able)}."
         )
-    if why := system.obstacle(fault.name, fault.capabilities(), backend):
+    # Every backend can cut the power, but not of every system.
+    abilities = (*fault.capabilities(), *["power"] * fault.cuts_power)
+    if why := system.obstacle(fault.name, abilities, backend):
         raise UsageError(f"The fault {name} can't be used on {system.name}: {why}.")
     if fault.needs is not None and not getattr(system, fault.needs, False):
         raise UsageError(

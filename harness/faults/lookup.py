@@ -10,7 +10,7 @@ from ..backends.capabilities import RUNNING_SYSTEM, can, is_adapter
 from ..errors import UsageError, meant
 from ..plugins import registry
 from .aimed import aimed, among
-from .kinds.process import PowerCut, Stop
+from .kinds.process import Stop
 from .targets import split_aim
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def roles_exposed_to(system: type[System], name: str, fault: type[Fault]) -> tup
 
 def hits_disks(fault: type[Fault]) -> bool:
     """Return whether a fault acts on the files of its targets."""
-    return issubclass(fault, PowerCut) or not {"disks", "full-disk", "files"}.isdisjoint(fault.asks)
+    return fault.cuts_power or not {"disks", "full-disk", "files"}.isdisjoint(fault.asks)
 
 
 def roles_to_hit(system: type[System]) -> tuple[str, ...]:

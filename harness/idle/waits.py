@@ -25,8 +25,6 @@ TRUE_START = 5 * SECOND
 """A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
 TRUE_END = SECOND
 """An outage ends in true time too, so that its end meets open operations."""
-OUTAGES = ("partition", "pause", "kill", "stop", "power-cut", "strict-power-cut", "blackout")
-"""The faults that need no true clock while they are on, as a delay of packets does."""
 LONG_OUTAGE = 120 * SECOND
 """A shorter one is there to be under load throughout, so that a replica falls behind."""
 MIN_LEG, MAX_LEG = 20 * SECOND, 300 * SECOND
@@ -84,7 +82,8 @@ class IdleTime:
         if self._skipper is None:
             return
         status = self._phases.nemesis.status
-        lull = lull_of(status, OUTAGES)
+        outages = {on.entry.fault for on in status.in_phase(Phase.ON) if not on.fault.needs_true_time}
+        lull = lull_of(status, outages)
         if lull is not None and lull[1] - lull[0] >= LONG_OUTAGE:
             self.turn(lull[0], min(lull[1], plan_ends) - TRUE_END, under_fault=True)
             return

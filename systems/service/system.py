@@ -65,6 +65,6 @@ def _obstacle(_system: type[System], fault: str, abilities: Collection[str], on:
         return ""
     if on == "local" and FIREWALL_ABILITIES.intersection(abilities):
         return "its own sockets bypass the links of --on local; use --on netns"
-    if fault in ("power-cut", "blackout") or not FIREWALL_ABILITIES.issuperset(abilities):
+    if not FIREWALL_ABILITIES.issuperset(abilities):
         return "on processes it can have partition, lossy, kill and pause; for more, run it as a server"
     return ""

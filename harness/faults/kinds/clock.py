@@ -97,6 +97,7 @@ class ClockSkew(_ClockFault):
 
     name = "clock-skew"
     summary = "make clocks drift (drift, a fraction) and shift wall clocks (offset, seconds)"
+    by_hand = ("let the clock of {nodes} run at another rate", "correct it")
     drift: Drift | None = None
     offset: Offset | None = None
     """A plan that names neither means an offset of 1 s."""
@@ -141,6 +142,7 @@ class ClockJump(_ClockFault):
 
     name = "clock-jump"
     summary = "make wall clocks jump until the fault ends (by, seconds)"
+    by_hand = ("change the wall clock of {nodes}", "set it back")
     by: Offset = 60.0
 
     def draw(self, random: Random, room: Room) -> Draw:

@@ -105,6 +105,7 @@ class Slow(LinkFault):
 
     name = "slow"
     summary = "delay messages: delay and jitter in seconds, rate in bytes a second"
+    by_hand = ("delay the packets of {nodes}", "end the delay")
     asks = ("delay",)
     implied_by = "partition"
     delay: Annotated[float, Meta(gt=0)] = 0.1
@@ -129,6 +130,7 @@ class Lossy(LinkFault):
 
     name = "lossy"
     summary = "drop each message with a probability (loss)"
+    by_hand = ("drop some packets of {nodes}", "stop dropping them")
     asks = ("loss",)
     implied_by = "partition"
     loss: Probability = 0.2

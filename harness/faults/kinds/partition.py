@@ -57,6 +57,8 @@ class Partition(Fault):
 
     name = "partition"
     summary = "cut links: one-node, halves, leader-alone, majorities-ring, bridge, one-way, or as listed"
+    by_hand = ("block the network, so that {effect}", "restore it")
+    needs_true_time = False
     minimum_nodes = 2
     asks = ("cut",)
     shape: str | None = None

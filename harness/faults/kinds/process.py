@@ -57,6 +57,8 @@ class Kill(ProcessFault):
 
     name = "kill"
     summary = "SIGKILL nodes and start them again; unsynced writes survive"
+    by_hand = ("kill {nodes} with SIGKILL", "start it again")
+    needs_true_time = False
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Kill the target, a random node by default."""
@@ -70,6 +72,8 @@ class Stop(ProcessFault):
 
     name = "stop"
     summary = "SIGTERM one server after another, SIGKILL after its grace period, and start it again"
+    by_hand = ("stop {nodes} with SIGTERM", "start it again")
+    needs_true_time = False
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Take the nodes in turn."""
@@ -94,6 +98,8 @@ class Pause(ProcessFault):
 
     name = "pause"
     summary = "SIGSTOP nodes, then resume them"
+    by_hand = ("freeze {nodes} with SIGSTOP", "send SIGCONT")
+    needs_true_time = False
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Stop the target, a random node by default."""
@@ -112,6 +118,12 @@ class PowerCut(ProcessFault):
 
     name = "power-cut"
     summary = "kill nodes and lose their latest unsynced writes; with tear, a record may be half written"
+    by_hand = (
+        "cut the power of {nodes}: kill it with SIGKILL, and drop data that it had not synced",
+        "start it again",
+    )
+    needs_true_time = False
+    cuts_power = True
     tear: bool | None = None
     names: bool = False
 
@@ -135,6 +147,10 @@ class StrictPowerCut(PowerCut):
     name = "strict-power-cut"
     implied_by = "power-cut"
     summary = "a power cut that also loses creations, renames and deletions whose folder was not synced"
+    by_hand = (
+        f"{PowerCut.by_hand[0]}, also renames and new files in folders that it had not synced",
+        "start it again",
+    )
     asks = ("full-disk",)
     names: bool = True
 

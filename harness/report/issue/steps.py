@@ -12,8 +12,11 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
+from ...faults.kinds.process import Stop
 from ...faults.trials import MESSAGE_FAULTS, Trial, TrialCall
 from ...judging.remarks.disk_faults import point_of
+from ...plugins import registry
+from ...servers.faults.upgrade import Upgrade
 from ...sweep.report.race import call_in_words
 
 if TYPE_CHECKING:
@@ -24,39 +27,6 @@ if TYPE_CHECKING:
 
 MAX_STEPS = 12
 AT_ONCE_SECONDS = 0.01
-CUT = "cut the power of {nodes}: kill it with SIGKILL, and drop data that it had not synced"
-RESTART = "kill it with SIGKILL and start it again"
-PHRASES = {
-    "kill": ("kill {nodes} with SIGKILL", "start it again"),
-    "stop": ("stop {nodes} with SIGTERM", "start it again"),
-    "pause": ("freeze {nodes} with SIGSTOP", "send SIGCONT"),
-    "power-cut": (CUT, "start it again"),
-    "blackout": (CUT, "start it again"),
-    "strict-power-cut": (
-        f"{CUT}, also renames and new files in folders that it had not synced",
-        "start it again",
-    ),
-    "partition": ("block the network, so that {effect}", "restore it"),
-    "slow": ("delay the packets of {nodes}", "end the delay"),
-    "lossy": ("drop some packets of {nodes}", "stop dropping them"),
-    "lost-reply": (
-        "let requests reach {nodes}, but drop some replies and break those connections",
-        "stop that",
-    ),
-    "connection-reset": ("reset some TCP connections of {nodes}", "stop that"),
-    "disk-error": ("let one write, sync or rename of {nodes} fail", RESTART),
-    "full-disk": ("fill the disk of {nodes}", f"free the space, {RESTART}"),
-    "slow-disk": ("delay each fsync of {nodes}", "end the delay"),
-    "lost-sync": ("let the disk of {nodes} ignore fsync", "cut its power and start it again"),
-    "bit-rot": ("stop {nodes} and flip a bit in one of its files", "start it again"),
-    "truncated-file": ("stop {nodes} and truncate one of its files", "start it again"),
-    "wiped-disk": ("stop {nodes} and empty its data folder", "start it again"),
-    "clock-jump": ("change the wall clock of {nodes}", "set it back"),
-    "clock-skew": ("let the clock of {nodes} run at another rate", "correct it"),
-    "membership": ("remove {nodes} from the cluster and empty its data folder", "add it again"),
-    "upgrade": ("stop {nodes}", "start it on the other version"),
-}
-"""What begins and what ends each fault."""
 CALLS = {
     "fsyncdir": "fsync of the folder",
     "rename": "rename to",
@@ -159,11 +129,18 @@ def _sentence(record: FaultRecord, told: Mapping[str, Any]) -> str:
     return f"At {told['began']:.1f} s,{moment} {begin}{details}.{ending}"
 
 
+def _by_hand(name: str) -> tuple[str, ...]:
+    """Return the steps of an installed fault. An adapter's code is not run for a report."""
+    if name in registry.names("faults"):
+        return tuple(registry.find("faults", name).value.by_hand)
+    return next((fault.by_hand for fault in (Stop, Upgrade) if fault.name == name), ())
+
+
 def _phrases(record: FaultRecord, nodes: str, effect: str) -> tuple[str, str]:
     method = f"`{record.fault.replace('-', '_')}`"
     if any(seen["action"] == "Maintain" for seen in record.evidence):
         return f"do on {nodes} what the adapter's method {method} does", ""
     if any("code" in seen.get("outcome", ()) and seen["action"] == "RunCommand" for seen in record.evidence):
         return f"run the command that begins the fault `{record.fault}`, for {nodes}", "run any that ends it"
-    begin, end = PHRASES.get(record.fault, (f"inject the adapter's fault {method} on {{nodes}}", "undo it"))
+    begin, end = _by_hand(record.fault) or (f"inject the adapter's fault {method} on {{nodes}}", "undo it")
     return begin.format(nodes=nodes, effect=effect.replace(" cut off", " is cut off")), end
