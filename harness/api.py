@@ -128,7 +128,7 @@ def describe(prepared: Prepared) -> str:
     planned = {entry.fault for entry in spec.plan.faults}
     asked = {name: plain for name in prepared.asked_faults if (plain := name.partition("@")[0]) in planned}
     faults = ", ".join(sorted({*asked, *planned.difference(asked.values())})) or "no faults"
-    load = f"{spec.concurrency} clients, {faults}, {spec.plan.duration:g} s"
+    load = f"{spec.concurrency} client{'s' * (spec.concurrency != 1)}, {faults}, {spec.plan.duration:g} s"
     if spec.plan.trials:
         load = f"the plan's trials ({len(spec.plan.trials)})"
     system = spec.system.replace(".toml:Servers", ".toml")

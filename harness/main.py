@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 OF_FILES = ("check", "explain", "verify")
 """Short-lived subcommands. By default, garbage collection would take a fifth of a small check."""
+BACKENDS_AS_FLAGS = ("--sim", "--local", "--netns")
 GC_THRESHOLD = 50_000
 """Their collection threshold, instead of Python's 700. They also skip the collection at exit."""
 
@@ -108,8 +109,12 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
             return "Give a subcommand, as in `splitbrain run raft`; `splitbrain --help` lists them.", USAGE
         context = getattr(error, "ctx", None)
         command_path = context.command_path if context else "splitbrain"
-        said = " ".join(error.format_message().split()).removesuffix(".")
-        return f"{said} (see {command_path} --help)", USAGE
+        message = " ".join(error.format_message().split()).removesuffix(".")
+        if isinstance(error, click.NoSuchOption) and error.option_name in BACKENDS_AS_FLAGS:
+            takes_on = context and any("--on" in option.opts for option in context.command.params)
+            flag = error.option_name
+            message = f"There is no option {flag}. Did you mean `--on {flag[2:]}`?" if takes_on else message
+        return f"{message} (see {command_path} --help)", USAGE
     except (UnavailableFaultError, HostsAwayError):
         raise
     except (UsageError, UndecidedError, HarnessError) as error:

@@ -237,7 +237,9 @@ def _conclude(
     )
     refuted = [outcome for outcome in outcomes if isinstance(outcome.outcome, Refutation)]
     if refuted and budget.witnesses == 0:
-        return replace(result, valid=False, reason="The history has no linearization.")
+        return replace(
+            result, valid=False, reason="No order of the history's operations explains their results."
+        )
     if refuted:
         budget.progress.refuted = True
         witnesses: list[Witness] = []

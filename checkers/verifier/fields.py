@@ -61,7 +61,9 @@ def cited_notes(certificate: Mapping[str, Any], notes: Mapping[str, Sequence[Nod
                 f"Each entry of `notes` must have a `node` and a `line`, and one is {show(entry)}."
             )
         if (node, line) not in known:
-            raise RejectedError(f"The notes of {show(node)} have no line {show(line)}.")
+            raise RejectedError(
+                f"The notes of {show(node)} have no line {show(line)}, which the certificate cites."
+            )
         cited[node, line] = known[node, line]
     return list(cited.values())
 
@@ -74,4 +76,6 @@ def require_counts(certificate: Mapping[str, Any], notes: Mapping[str, Sequence[
     for node in sorted({*counts, *notes}):
         count, claimed = len(notes.get(node, ())), counts.get(node)
         if type(claimed) is not int or claimed != count:
-            raise RejectedError(f"The node {show(node)} noted {count} events, not {show(claimed)}.")
+            raise RejectedError(
+                f"The node {show(node)} noted {count} events, but the certificate says {show(claimed)}."
+            )

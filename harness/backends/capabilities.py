@@ -100,13 +100,12 @@ def is_adapter(system: type) -> bool:
     return can(system, OWN_CLIENT)
 
 
-def check_simulable(system: type[System]) -> None:
+def check_simulable(
+    system: type[System], advice: str = "`run` and `explore` test it without `--on sim`."
+) -> None:
     """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
     if not can(system, STEPS):
-        raise UsageError(
-            f"{system.name} is a real server, which can't be simulated. Use `splitbrain run` or "
-            "`splitbrain explore` on real processes."
-        )
+        raise UsageError(f"{system.name} is a real server, which can't be simulated. {advice}")
 
 
 def usual_backend(system: type) -> str:

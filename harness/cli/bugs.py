@@ -90,7 +90,7 @@ def _fault_sets(
     type=FILE,
     help="Save each search's result in this file, and resume from it while the code is unchanged.",
 )
-@click.option("--html", type=FILE, help="Write the matrix as a page.")
+@click.option("--html", type=FILE, help="Write the table of results as an HTML page.")
 @store_option
 @verbose_option
 @json_option

@@ -30,9 +30,19 @@ def maelstrom() -> None:
 @click.option("--bin", "program", required=True, metavar="FILE", help="The executable that each node runs.")
 @click.option("-w", "--workload", default="lin-kv", metavar="NAME", help="What clients do.")
 @click.option("--node-count", type=POSITIVE, metavar="N", help="How many nodes  [default: 5]")
-@click.option("--nodes", metavar="NAME,...", help="One node per name. They are renamed n0, n1, ...")
+@click.option(
+    "--nodes",
+    metavar="NAME,...",
+    help="Start a node for each name. Whatever the names, the nodes are called n0, n1, ...",
+)
 @click.option("--concurrency", default="1n", metavar="N", help="Clients; 2n is two per node.")
-@click.option("--time-limit", type=SECONDS, default=60, metavar="S", help="Seconds of load.")
+@click.option(
+    "--time-limit",
+    type=SECONDS,
+    default=60,
+    metavar="S",
+    help="For how many seconds the clients send requests.",
+)
 @click.option("--rate", type=RATE, default=5, metavar="R", help="Requests per second.")
 @click.option(
     "--nemesis", callback=fault_names, metavar="NAME,...", help="Faults: partition, kill, pause, ..."

@@ -79,7 +79,7 @@ def run(
     SYSTEM is one of:
       raft             a reference system, from `splitbrain systems`
       etcd             a database with a built-in adapter, from the same list
-      ./mydb.py:MyDb   your server's adapter, which `splitbrain init` starts
+      ./mydb.py:Mydb   your server's adapter, as `splitbrain init` writes it
       ./mydb.toml      the same without Python
       etcd --at URL    any of those three, if it is already running
       compose.yaml     a compose project, with its test commands

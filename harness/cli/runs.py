@@ -66,7 +66,7 @@ query_options: Callable[[Any], Any] = all_of(
     click.option("--system", metavar="NAME", help="Runs of this system."),
     click.option("--verdict", type=click.Choice(VERDICTS), help="Runs with this verdict."),
     click.option("--kind", metavar="K", help="Runs with this kind of violation, such as LIN."),
-    click.option("--workload", metavar="NAME", help="Runs with this workload."),
+    click.option("--workload", metavar="NAME", help="Select only the runs with this workload."),
     click.option("--fault", metavar="NAME", help="Runs with this fault."),
     click.option("--bug", metavar="NAME", help="Runs with this seeded bug."),
     click.option(

@@ -428,7 +428,9 @@ def _attribute(module: Any, attribute: str, reference: str, kind: str) -> Any:
     value = getattr(module, attribute, None)
     if not isinstance(value, type):
         place = reference.rpartition(":")[0]
-        raise UsageError(f"There is no class {attribute!r} in {place} to use as a {KINDS[kind].word}.")
+        classes = [name for name, found in vars(module).items() if isinstance(found, type)]
+        hint = meant(attribute, classes)
+        raise UsageError(f"There is no class {attribute!r} in {place} to use as a {KINDS[kind].word}{hint}.")
     if kind == "systems" and _is_a(value, NODE):
         module, wrap = (PROGRAMS, "of_class") if _is_a(value, PROGRAM) else (BARE, "system_of")
         value = getattr(importlib.import_module(module), wrap)(value)

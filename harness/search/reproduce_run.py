@@ -81,7 +81,7 @@ def real_case(directory: RunDirectory) -> RunSpec:
         command = shlex.join(["splitbrain", "shrink", str(directory.path)])
         raise UsageError(f"{directory.path} is already a simulated run; `{command}` makes it smaller.")
     system = resolve(spec).system
-    check_simulable(system)
+    check_simulable(system, "To make its run smaller, use `splitbrain shrink`.")
     return replace(spec, on="sim", patience=3 * system.recovery, environment=USUAL)
 
 

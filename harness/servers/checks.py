@@ -247,7 +247,7 @@ def _place(value: Any) -> str:
 def check_backend(system: type[Servers], on: str) -> None:
     """Raise `UsageError`, with advice, if servers can't run on this backend."""
     if is_simulated(on):
-        check_simulable(system)
+        check_simulable(system, "Leave out `--on sim`.")
     if compose_files(system) and not has(on, NAMESPACES):
         raise UsageError("A compose project runs only --on netns, where its services can reach nothing else.")
     if not is_linux():

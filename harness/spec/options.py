@@ -83,8 +83,8 @@ class RunKeywords(TypedDict, total=False):
         Option(
             "NAME,...|none",
             "Faults to inject at random times, from `splitbrain faults`; NAME@ROLE aims one [default: "
-            "SYSTEM's own choice, or else those of partition, kill and pause that it tolerates; with --at, "
-            "all that you define].",
+            "SYSTEM's own choice, or else those of partition, kill and pause that it tolerates, and from "
+            "20 s on also blackout and one more; with --at, all that you define].",
             names="faults",
         ),
     ]

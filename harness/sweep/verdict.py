@@ -153,9 +153,9 @@ def _shown_result(experiment: Experiment) -> Result:
 def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> Iterator[str]:
     experiments = sweep.grid.experiments
     if sweep.is_learning:
-        yield "The sweep ended before it had learned the steps; allow more --time-limit."
+        yield "The sweep ended before it had learned where to inject faults; allow more --time-limit."
     elif not experiments and not sweep.steps.doubts:
-        yield "There is no step at which these faults can strike."
+        yield "The sweep saw no message or disk call at which it could inject these faults."
     if not experiments and sweep.failed_baseline:
         yield f"The run without faults is {sweep.failed_baseline}."
     for found in {found.kind: found for found in sweep.grid.in_shared_runs}.values():
@@ -175,10 +175,12 @@ def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> 
 def _advice(sweep: Sweep, counts: Counter[Result]) -> str:
     tiers = tiers_of(sweep)
     if all(tier["done"] == tier["trials"] for tier in tiers):
-        behind_a_cache = " If a step comes only on some calls, as behind a cache, let it come on each."
+        behind_a_cache = (
+            " If your server sends a message only sometimes, as behind a cache, make it send that each time."
+        )
         return "Add --resume to try them again." + behind_a_cache * bool(counts[Result.NOT_REACHED])
     complete = [f"{tier['tier']} ({tier['name']})" for tier in tiers if tier["done"] == tier["trials"]]
-    done = "No tier is complete."
+    done = "No group of faults has been tried at every step yet."
     if complete:
         done = f"Complete: {'tier' if len(complete) == 1 else 'tiers'} {listed(complete)}."
     return f"The sweep was stopped early. {done} Add --resume to go on."

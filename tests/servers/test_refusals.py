@@ -100,7 +100,7 @@ def test_a_trigger_is_refused(tmp_path):
 
 
 def test_explore_refuses_servers_and_says_what_to_use():
-    with pytest.raises(UsageError, match=r"can't be simulated. Use `splitbrain run`"):
+    with pytest.raises(UsageError, match=r"can't be simulated. (Leave out|.* without) `--on sim`"):
         open_space(f"{TOY}:Toy", (), Limits())
 
 

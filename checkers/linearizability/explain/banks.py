@@ -36,7 +36,7 @@ class Banks(DataType):
             return None
         return Explained(
             f"no choice of the timed-out and overlapping transfers explains {names.name(refutation.core[0])}",
-            ["Every set of transfers that can have happened since the reads before it gives other balances."],
+            ["No choice of the transfers since the earlier reads gives the balances of this read."],
         )
 
 

@@ -106,7 +106,8 @@ class _Sums:
         if not self._additions:
             read = next(call for call, result in self._result_of_read.items() if result != self._initial)
             return Explained(
-                f"nothing explains {self._names.name(read)}: {premise}", ["So it can't have changed."]
+                f"nothing explains {self._names.name(read)}: {premise}",
+                ["So the counter can't have changed."],
             )
         conclusion = "So the value of a read shows how many additions came before it."
         return Explained(self._impossible_count(), [f"{sentence(premise)}.", conclusion])

@@ -191,7 +191,7 @@ class Names:
         if self._is_sought(state):
             return self.data_type.state(self, state) or show(state)
         if self.is_hidden(state):
-            return "a value that none of these operations reads"
+            return "some other value"
         if isinstance(state, dict) and [*state] == ["balances"]:
             return show(state["balances"])
         return show(state)

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 _CELLS_SHOWN = 4
 _RULES = {
-    "revision-twice": ("{0} and {1} both took revision {got[0]}", "Each change takes a revision of its own."),
+    "revision-twice": (
+        "{0} and {1} both took revision {got[0]}",
+        "No two changes may have the same revision number.",
+    ),
     "revision-backwards": (
         (
             "{0} had returned with revision {got[0]} before {1} was invoked, yet the latter got revision"
@@ -30,7 +33,7 @@ _RULES = {
     ),
     "revision-missing": (
         "{0} got revision {got[0]}, but too few changes can have happened by then to reach it",
-        "Each revision needs one change, counting the changes that never returned.",
+        "Only a change raises the revision, and there were too few, even with those that timed out.",
     ),
 }
 

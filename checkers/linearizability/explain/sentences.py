@@ -275,7 +275,7 @@ class Explanation:
             f"{self.name(late)} needs the value that only {self.name(early)} writes{self._since()}."
             for early, late in pairwise([core[-1], *core])
         ]
-        return [*needs, "So none of them can come first."]
+        return [*needs, "So none of these operations can have been the first."]
 
     def _order_of_values(self) -> list[str]:
         """Explain a conflict of two values, possibly on one chain of cas, where each must come first."""

@@ -8,14 +8,14 @@ operations.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ...values import listed
 from ..calls import FOREVER, NONE
 from .differences import difference
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ..outcome import Cut, Refutation
     from .naming import Names
@@ -83,7 +83,7 @@ class SearchExplanation:
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
         if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
-            sentences = [f"Just before {self._again} returned, {self._only(self._states())}."]
+            sentences = [f"Just before {self._again} returned, {self._only(cut.states)}."]
         if running:
             sentences.append(f"Running concurrently: {listed(running[:_CALLS_NAMED])}.")
         if self._refutation.rule == "prices":
@@ -99,18 +99,19 @@ class SearchExplanation:
         others = (call for call in self._names.members if call != stuck)
         return any(calls.invokes[call] < end and begin < calls.returns[call] for call in others)
 
-    def _only(self, states: str) -> str:
+    def _only(self, possible: Sequence[Any]) -> str:
         """Say which states were possible. A register's witness leaves out whole values that don't matter."""
-        if self._names.lacks_writes():
+        names = self._names
+        states, needed = names.states(possible), names.kinds.reads[names.calls.kinds[self._cut.stuck]]
+        if needed != NONE and all(map(names.is_hidden, possible)):
+            return f"{self._it()} can't have been {names.value(needed)}"
+        if names.lacks_writes():
             return f"the operations named here could only have left {states}"
         return f"{self._it()} could only be {states}"
 
     def _it(self) -> str:
         noun = self._names.data_type.state_noun
         return noun or ("the value" if self._names.flat else "the state")
-
-    def _states(self) -> str:
-        return self._names.states(self._cut.states)
 
     def _returns(self) -> list[str]:
         """Describe the possible states at each of the last few returns."""
@@ -121,7 +122,7 @@ class SearchExplanation:
             new = [names.name(call) for call in passed.needed if call not in explained]
             explained.update(passed.needed)
             because = f"; that requires {listed(new)}" if new else ""
-            only = self._only(names.states(passed.states))
+            only = self._only(passed.states)
             sentences.append(f"When {names.name(passed.call)} returned, {only}{because}.")
         skipped = len(sentences) - _RETURNS_SHOWN
         return (
@@ -142,7 +143,7 @@ class SearchExplanation:
         left = [call for call in writing if call in cut.open or returns[call] == FOREVER]
         gone = cut.passed[-1].needed if cut.passed else ()
         if needed != NONE and (len(names.members) == 1 or not names.flat):
-            return f"{stuck} needs {names.value(needed)}."
+            return f"Yet {stuck} found {names.value(needed)}."
         if needed != NONE and not left:
             lack = "no concurrent or crashed operation writes it"
             if any(invokes[cut.stuck] < returns[call] < returns[cut.stuck] for call in writing):

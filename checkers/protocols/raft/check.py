@@ -246,7 +246,7 @@ def state_machine_safety(facts: Facts) -> Iterator[Violation]:
     index, (one, first), (two, second) = min(conflicts, key=lambda conflict: conflict[0])
     story = []
     if index > 1 and index - 1 not in facts.states.first:
-        story.append("The notes don't show whether they already differed below that index.")
+        story.append("The nodes' notes don't show whether their logs already differed at an earlier index.")
     yield violation(
         "SMS",
         _differing(index, first, second),

@@ -179,7 +179,9 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
         weakest, shows = FLAWS[anomaly]
         rank = BASE_LEVELS.index(weakest)
         if not shows(about, lists):
-            raise RejectedError(f"The transactions don't show the anomaly {anomaly}.")
+            raise RejectedError(
+                f"The transactions don't show the anomaly {anomaly}, which the certificate claims."
+            )
     if rank > level.rank:
         raise RejectedError(f"The level {certificate['consistency']} allows this anomaly.")
     return Verification(
@@ -197,7 +199,9 @@ def _edges(
     found = []
     for edge in certificate["edges"] if isinstance(certificate["edges"], list) else [None]:
         if not isinstance(edge, dict) or edge.get("why") not in (*DEPENDENCIES, *ORDERED):
-            raise RejectedError(f"An edge needs `from`, `to` and `why`, not {show(edge)}.")
+            raise RejectedError(
+                f"Each edge of the certificate needs `from`, `to` and `why`, not {show(edge)}."
+            )
         ends = named({"transactions": [edge.get("from"), edge.get("to")]}, records)
         found.append((ends[0], ends[1], str(edge["why"])))
     if any(one[1] is not after[0] for one, after in zip(found, [*found[1:], found[0]], strict=True)):

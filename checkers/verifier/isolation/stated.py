@@ -41,7 +41,7 @@ class Stated:
         named = certificate.get("assume")
         self.assume = [] if named is None else named.split(",") if isinstance(named, str) else [named]
         if not all(each in ASSUMPTIONS for each in self.assume):
-            raise RejectedError(f"The certificate's `assume` names no assumption: {show(named)}.")
+            raise RejectedError(f"The certificate's `assume` has an unknown value: {show(named)}.")
         self.lines: dict[Hashable, list[Met]] = {}
 
     def __str__(self) -> str:

@@ -68,7 +68,7 @@ def _choices(notes: Sequence[NodeNote], budget: Budget) -> Iterator[tuple[str, d
                 yield str(note.fields["to"]), known[str(among)]
         except (ArithmeticError, AttributeError, KeyError, TypeError, ValueError) as error:
             raise RejectedError(
-                f"The note {note.line} of {note.node} comes without valid weights."
+                f"The note {note.line} of {note.node} lacks valid weights for the backends."
             ) from error
 
 

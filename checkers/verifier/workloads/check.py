@@ -63,7 +63,9 @@ def verify_workload_valid(certificate: Mapping[str, Any], history: History, budg
     """
     count = certificate.get("operations")
     if type(count) is not int or count != len(history) or not count:
-        raise RejectedError(f"The history has {plural(len(history), 'operation')}, not {show(count)}.")
+        raise RejectedError(
+            f"The history has {plural(len(history), 'operation')}, but the certificate is for {show(count)}."
+        )
     for name, operation in _found(certificate, history, budget):
         if operation is None:
             raise RejectedError("The history could not have shown an anomaly, so nothing was tested.")

@@ -71,7 +71,7 @@ def build(name: str) -> bytes:
             offset = f"-DKERNEL_CLOCK_GETTIME={UNKNOWN_OFFSET}UL"
             _compile(target, VDSO_SOURCES, (*VDSO_FLAGS, offset, "-T", str(layout)))
         else:
-            raise OSError("Only x86-64 has a substitute vDSO.")
+            raise OSError("Clock faults for programs that bypass the C library, such as Go's, need x86-64.")
         return target.read_bytes()
 
 

@@ -88,7 +88,13 @@ def race_of(context: Mapping[str, Any] | None) -> Race | None:
     if trial.rival is not None and struck[0].fault in trials.HOLDS:
         titles.append(f"its rival, {call_in_words(trial.rival)}")
     faults = "; then ".join(f"{fault}: {MESSAGE_FAULTS[fault.fault]}" for fault in struck)
-    return Race(trial, record, titles, lines[start : start + MAX_LINES], f"The trial had {faults}.")
+    return Race(
+        trial,
+        record,
+        titles,
+        lines[start : start + MAX_LINES],
+        f"In this trial, splitbrain injected {faults}.",
+    )
 
 
 def call_in_words(call: TrialCall) -> str:

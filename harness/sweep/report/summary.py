@@ -183,14 +183,14 @@ def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
 def _cause_in_words(violation: Mapping[str, Any]) -> str:
     cause = violation["cause"]
     if cause is None and not violation["has_faults"]:
-        return "The workload's plain load showed it, without any fault."
+        return "This violation showed under the normal workload, without any fault."
     if cause is None:
-        return "No trial showed it alone, so its cause is not known."
+        return "No single fault brought this violation back, so its cause is not known."
     fault = f"{cause['fault']} at `{cause['step']}` ({cause['group']})"
     if cause["rival"]:
         fault += f", with the rival {cause['rival']}"
     if cause["was_alone"]:
-        return f"Shown on a fresh cluster by {fault}."
+        return f"On a fresh cluster, this violation was caused by {fault}."
     return f"It showed on a shared cluster after {fault}. That has not been tried alone."
 
 

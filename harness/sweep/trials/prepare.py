@@ -27,7 +27,9 @@ def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
     trials, workload, roles = spec.plan.trials, resolved.workload, resolved.system.roles
     assert trials
     if not can(resolved.system, OWN_CLIENT) or spec.on not in backends_with(["messages"]):
-        raise UsageError("Faults at messages need an adapter's servers or a compose project, and --on netns.")
+        raise UsageError(
+            "To inject faults at single messages, use an adapter or a compose project, with --on netns."
+        )
     for number, trial in enumerate(trials, start=1):
         for call in trial.calls:
             _check_name(number, "operation", call.f, (*workload.functions, *workload.other_functions))
