@@ -44,7 +44,8 @@ class Symptom(NamedTuple):
     def fits(self, case_run: CaseRun) -> bool:
         """Tell whether a run showed it."""
         planned = {each.fault for each in case_run.plan.faults}
-        found = case_run.finding and f"{case_run.finding.kind} {case_run.finding.shape}"
+        finding = case_run.finding
+        found = finding and f"{finding.kind} {finding.shape} {finding.sentence * (finding.kind == 'LIN')}"
         has_faults = all(planned & {*group.split("|")} for group in self.faults)
         return (
             has_faults
@@ -87,8 +88,10 @@ SEARCHES: dict[str, tuple[RunOptions, dict[str, Symptom]]] = {
         RunOptions("minio"),
         {
             "a listing omits a key": Symptom("list nothing"),
-            "a rejoining node answers 404": Symptom("(get|read) nothing"),
-            "If-Match on a deleted key": Symptom("cas applied", workload="objects"),
+            "a rejoining node answers 404": Symptom("^LIN read .*(get|got|read) null"),
+            "If-Match on a deleted key": Symptom(
+                r"^LIN read .*(began its cas|(: |explains )cas [^,(]*\()", workload="objects"
+            ),
         },
     ),
     "celery": (

@@ -9,28 +9,28 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .idle.remarks import remarks_on_idle_time
+    from .idle.remarks import judge_idle_time
     from .idle.skipper import Skipper
     from .idle.waits import IdleTime
     from .maelstrom.deployment import launches_of_programs, setup_requests
-    from .maelstrom.measurements import measure_programs, replies
+    from .maelstrom.measurements import judge_programs
     from .maelstrom.simulated import MaelstromNode
     from .maelstrom.system import executable_of
     from .running import rules as running_rules
     from .running.deployment import RunningSystem
     from .running.endpoints import hide_passwords, secrets_forgotten
-    from .running.remarks import remarks_on_what_is_left, with_endpoints
+    from .running.remarks import judge_endpoints
     from .running.undo import notices
     from .servers.checks import check_attributes
     from .servers.deployment import Roles, servers_may_mount
     from .servers.faults.administration import throughout
-    from .servers.faults.lookup import beyond_roles, faults_of_servers, roles_that_tolerate
+    from .servers.faults.lookup import faults_of_servers, judge_roles, roles_that_tolerate
     from .servers.role_sources import role_source
     from .sql.witnesses import check_witness
     from .sweep.report.race import race_of, render_race
     from .sweep.trials.driver import TrialDriver
     from .sweep.trials.prepare import fit_for_trials
-    from .sweep.trials.verdict import context_of_trials, gates_for_trials
+    from .sweep.trials.verdict import judge_trials
 
 SEAMS = {
     # An adapter of servers, also of a compose project (`is_adapter`).
@@ -38,7 +38,7 @@ SEAMS = {
     "Roles": "servers.deployment:Roles",
     "servers_may_mount": "servers.deployment:servers_may_mount",
     "throughout": "servers.faults.administration:throughout",
-    "beyond_roles": "servers.faults.lookup:beyond_roles",
+    "judge_roles": "servers.faults.lookup:judge_roles",
     "faults_of_servers": "servers.faults.lookup:faults_of_servers",
     "roles_that_tolerate": "servers.faults.lookup:roles_that_tolerate",
     "role_source": "servers.role_sources:role_source",
@@ -46,8 +46,7 @@ SEAMS = {
     "RunningSystem": "running.deployment:RunningSystem",
     "hide_passwords": "running.endpoints:hide_passwords",
     "secrets_forgotten": "running.endpoints:secrets_forgotten",
-    "remarks_on_what_is_left": "running.remarks:remarks_on_what_is_left",
-    "with_endpoints": "running.remarks:with_endpoints",
+    "judge_endpoints": "running.remarks:judge_endpoints",
     "notices": "running.undo:notices",
     "check_witness": "sql.witnesses:check_witness",
     "running_rules": "running.rules",
@@ -56,17 +55,15 @@ SEAMS = {
     "render_race": "sweep.report.race:render_race",
     "TrialDriver": "sweep.trials.driver:TrialDriver",
     "fit_for_trials": "sweep.trials.prepare:fit_for_trials",
-    "context_of_trials": "sweep.trials.verdict:context_of_trials",
-    "gates_for_trials": "sweep.trials.verdict:gates_for_trials",
+    "judge_trials": "sweep.trials.verdict:judge_trials",
     # A run that speaks Maelstrom's protocol (`Resolved.uses_maelstrom`).
     "launches_of_programs": "maelstrom.deployment:launches_of_programs",
     "setup_requests": "maelstrom.deployment:setup_requests",
     "MaelstromNode": "maelstrom.simulated:MaelstromNode",
     "executable_of": "maelstrom.system:executable_of",
-    "measure_programs": "maelstrom.measurements:measure_programs",
-    "replies": "maelstrom.measurements:replies",
+    "judge_programs": "maelstrom.measurements:judge_programs",
     # Servers under `--skip-idle`.
-    "remarks_on_idle_time": "idle.remarks:remarks_on_idle_time",
+    "judge_idle_time": "idle.remarks:judge_idle_time",
     "Skipper": "idle.skipper:Skipper",
     "IdleTime": "idle.waits:IdleTime",
 }

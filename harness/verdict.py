@@ -89,7 +89,7 @@ GATES = {
 
 
 class Aside(str):
-    """A remark that asks nothing of the reader if the verdict is valid. Then only `--verbose` shows it."""
+    """A remark that may explain an unknown verdict. With any other, only `--verbose` shows it."""
 
     __slots__ = ()
 

@@ -124,13 +124,19 @@ def what_was_found(
             groups[each_id].append(run)
     found = []
     for each in known:
-        runs, own, other = groups.pop(each.id, []), replayed.get(each.id), in_replays.get(each.id)
-        if runs or other or (own and (own.is_failing or each.state not in CLOSED)):
+        runs, own_replay, other_replay = (
+            groups.pop(each.id, []),
+            replayed.get(each.id),
+            in_replays.get(each.id),
+        )
+        if runs or other_replay or (own_replay and (own_replay.is_failing or each.state not in CLOSED)):
             subjects = {subject_of(run) for run in runs} or {(each.system, ())}
-            of = sum(ran.get(subject, 0) for subject in subjects)
-            night = _night(campaign, each, own, other, runs=len(runs), of=of)
+            total_runs = sum(ran.get(subject, 0) for subject in subjects)
+            night = _night(campaign, each, own_replay, other_replay, runs=len(runs), total_runs=total_runs)
             finding = _after_night(each, night, campaign.store)
-            found.append(_found(campaign, _expected(finding, runs, campaign.plan.known, today), runs, of))
+            found.append(
+                _found(campaign, _expected(finding, runs, campaign.plan.known, today), runs, total_runs)
+            )
     found.sort(key=lambda each: (not each.is_wanting, NEWS_FIRST.index(each.night.change), -each.runs))
     return found, len({run.number for runs in groups.values() for run in runs})
 
@@ -141,21 +147,27 @@ def subject_of(run: RunResult) -> Subject:
 
 
 def _night(
-    campaign: Campaign, finding: Finding, own: Night | None, other: Night | None, *, runs: int, of: int
+    campaign: Campaign,
+    finding: Finding,
+    own_replay: Night | None,
+    other_replay: Night | None,
+    *,
+    runs: int,
+    total_runs: int,
 ) -> Night:
-    """Sum up what a campaign saw of a finding: in its `own` replay, in any `other`, and in `runs` runs."""
+    """Sum up what a campaign saw of a finding: in its own replay, in another's, and in `runs` runs."""
     revisions = campaign.record.revisions
     tested = (name for name in revisions if registry.find("systems", name).value.name == finding.system)
-    night = own or Night(
+    night = own_replay or Night(
         finding=finding.id,
         campaign=campaign.folder.name,
         started=campaign.record.started,
         revision=next((revisions[name] for name in tested), ""),
         change="not replayed",
-        where=other.where if other else None,
+        where=other_replay.where if other_replay else None,
     )
-    night = structs.replace(night, runs=runs, of=of)
-    if not (runs or other or night.is_failing):
+    night = structs.replace(night, runs=runs, of=total_runs)
+    if not (runs or other_replay or night.is_failing):
         return night
     if night.change in ("gone", "not seen"):
         night = structs.replace(
@@ -179,7 +191,9 @@ def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
     return replace(finding, state=state, nights=(*finding.nights, night))
 
 
-def _found(campaign: Campaign, finding: Finding, runs: Sequence[RunResult], of: int) -> CampaignFinding:
+def _found(
+    campaign: Campaign, finding: Finding, runs: Sequence[RunResult], total_runs: int
+) -> CampaignFinding:
     stored = [run for run in runs if run.where]
     kept = min(stored, key=lambda run: (run.reason != finding.sentence, run.seconds), default=None)
     where = kept.where if kept else finding.nights[-1].where
@@ -187,7 +201,7 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[RunResult], of: 
     return CampaignFinding(
         finding,
         frozenset(run.number for run in runs),
-        of,
+        total_runs,
         path,
         is_first=finding.first.at >= campaign.record.started,
         kinds=frozenset(kind for run in runs for kind in run.kinds),
@@ -196,21 +210,21 @@ def _found(campaign: Campaign, finding: Finding, runs: Sequence[RunResult], of: 
 
 def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known], today: dt.date) -> Finding:
     """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
-    said = _said(finding, runs, known)
-    if not said or finding.state not in OPEN_STATES or finding.remark.fixed_by:
+    entries = _known_entries(finding, runs, known)
+    if not entries or finding.state not in OPEN_STATES or finding.remark.fixed_by:
         return finding
-    until = min(each.until for each in said)
-    why = ", ".join(dict.fromkeys(each.why for each in said if each.why))
+    until = min(each.until for each in entries)
+    why = ", ".join(dict.fromkeys(each.why for each in entries if each.why))
     state = "known" if today <= until else "overdue"
     return replace(finding, state=state, remark=Remark(known_until=until, why=why))
 
 
-def _said(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
+def _known_entries(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
     names = {finding.id, *finding.also, *broader_ids(finding.id)}
-    own = {current_id(each) for run in runs for each in run.findings}
+    seen_as = {current_id(each) for run in runs for each in run.findings}
     if named := [
-        each for each in known if (name := current_id(each.finding or "")) in names or {name} == own
+        each for each in known if (name := current_id(each.finding or "")) in names or {name} == seen_as
     ]:
         return named
     by_kind = {each.kind: each for each in known if each.system == finding.system}

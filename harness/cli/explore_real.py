@@ -126,7 +126,8 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
                 told.update(news)
                 click.echo(left_out_in_words(news, now.left_out[min(news)]), err=True)
             counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
-            line.say(progress_line(seconds=now.seconds, running=now.running, **counts), now.seconds)
+            text = progress_line(seconds=now.seconds, running=now.running, **counts)
+            line.say(text, now.seconds, state=(counts["runs"], counts["findings"]))
             return not options["keep_going"] and not all(map(is_known, now.findings))
 
         progress = until_enough(search, is_enough)

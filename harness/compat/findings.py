@@ -1,23 +1,76 @@
-"""Migrates the finding IDs of earlier releases.
+"""Migrates the finding IDs of earlier releases, which told apart what is one finding today.
 
-Those of release 01f1afb ended in the kinds of faults that the failure needed: `raft-lc-3f9a2c-crash` and
-`raft-lc-3f9a2c-network` both become `raft-lc-3f9a2c`. Up to 0.7.0, a real server's stale read had another ID
-if it found nothing: `trio-lin-3f9a2c-1df2` becomes `trio-lin-3f9a2c-ef40`.
+    01f1afb   the kinds of faults: `raft-lc-3f9a2c-crash` and `raft-lc-3f9a2c-network` become `raft-lc-3f9a2c`
+    0.7.0     whether a real server's stale read found nothing
+    0.8.0     the kinds of edges in a witness of LIN, whether a read or a cas missed a write, and the exit
+              status of a crash with a known cause
+
+An ID has only digests, so the old shapes are recognised by trying each of them.
 """
 
 from __future__ import annotations
 
 import re
+import signal
+from functools import cache
+from itertools import combinations, islice, product
+
+from ..support.finding_ids import signature_digest, slug, symptom_digest
 
 _WITH_FAULTS = re.compile(r"(.+-[0-9a-f]{6})(?:-(?:crash|network|pause|clock|other|none))+")
-_OF_A_READ = re.compile(r"(.+-lin-[0-9a-f]{6}-)([0-9a-f]{4})(-no-faults|-under-.+)?")
-_FOUND_NOTHING = {"1df2": "ef40", "4da8": "ae95", "41b5": "d5f7", "bd1f": "1962"}
-"""The digests of the shapes `read nothing` and `get nothing`, under faults and without, and today's."""
+_PARTS = re.compile(r"(.+)-(lin|crash)-([0-9a-f]{6})(?:-([0-9a-f]{4})(-no-faults|-under-.+)?)?")
+_EDGES = ("overwrites", "reads", "real-time", "value")
+_MISSED_WRITE = {
+    signature_digest(shape, without_faults=calm): signature_digest("read", without_faults=calm)
+    for shape in ("read nothing", "get", "get nothing", "cas applied", "cas refused")
+    for calm in (True, False)
+}
+_WITHOUT_A_CAUSE = {
+    signature_digest(shape, without_faults=False)
+    for shape in ("exit status _", "signal _", *(f"signal _ ({number.name})" for number in signal.Signals))
+}
+MAX_SPELLINGS = 243
 
 
 def current_id(finding: str) -> str:
     """Return the ID that a finding has today."""
-    if found := _OF_A_READ.fullmatch(finding):
-        return found[1] + _FOUND_NOTHING.get(found[2], found[2]) + (found[3] or "")
-    found = _WITH_FAULTS.fullmatch(finding)
-    return found[1] if found else finding
+    if found := _WITH_FAULTS.fullmatch(finding):
+        finding = found[1]
+    if not (found := _PARTS.fullmatch(finding)):
+        return finding
+    system, kind, symptom, signature, faults = found.groups("")
+    if kind == "lin":
+        symptom, signature = _cycles(system).get(symptom, symptom), _MISSED_WRITE.get(signature, signature)
+    elif signature and signature not in _WITHOUT_A_CAUSE:
+        symptom = symptom_digest(system, "CRASH", "")
+    return "-".join(filter(None, (system, kind, symptom, signature))) + faults
+
+
+def as_stale_read(finding: str) -> str:
+    """Return the ID that the read of a value which nobody wrote had up to 0.8.0. Others stay as they are."""
+    for calm in (True, False):
+        new, old = (signature_digest(shape, without_faults=calm) for shape in ("read unwritten", "read"))
+        finding = re.sub(rf"(-lin-[0-9a-f]{{6}})-{new}\b", rf"\1-{old}", finding)
+    return finding
+
+
+def keeps_its_edges(system: str) -> bool:
+    """Return whether a system's IDs of LIN stay as they were, because its name can't be told from them."""
+    return system not in _spellings(slug(system))
+
+
+def _spellings(name: str) -> list[str]:
+    """Return the likely names of the system whose IDs begin with this one."""
+    letters = ("-_." if letter == "-" else letter for letter in name)
+    return [*map("".join, islice(product(*letters), MAX_SPELLINGS)), name.title(), name.upper()]
+
+
+@cache
+def _cycles(name: str) -> dict[str, str]:
+    """Return today's digest for that of each set of edges."""
+    return {
+        symptom_digest(system, "LIN", " ".join(edges)): symptom_digest(system, "LIN", "")
+        for system in _spellings(name)
+        for count in range(1, len(_EDGES) + 1)
+        for edges in combinations(_EDGES, count)
+    }

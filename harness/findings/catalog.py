@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..compat.findings import current_id
+from ..compat.findings import as_stale_read, current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
 from ..store.index import Index
@@ -24,6 +24,7 @@ from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released
 from .fingerprint import UNDER, broader_ids
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
+from .titles import best_title
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -44,13 +45,14 @@ APPLY_MOVES = (
     """
     CREATE TEMP TABLE found AS
     SELECT coalesce(run.finding, shape.finding, runs.finding) AS finding, path, system, backend, bugs,
-        revision, started, operations, is_replay, cause, shape, sentence
+        revision, started, operations, is_replay, cause, shape, sentence, title
     FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
     WHERE runs.finding <> ''
     UNION ALL
     SELECT coalesce(moved.finding, json_extract(other.value, '$.id')), runs.path, system, backend, bugs,
         revision, started, operations, is_replay, json_extract(other.value, '$.kind'),
-        json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence')
+        json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence'),
+        json_extract(other.value, '$.title')
     FROM runs JOIN json_each(other_findings) other
         LEFT JOIN moved ON what = json_extract(other.value, '$.id')
     WHERE runs.finding <> ''
@@ -127,6 +129,8 @@ class Finding:
     """The IDs of findings that were merged into this one."""
     nights: tuple[Night, ...] = ()
     """What campaigns and its replays saw of it, the oldest first."""
+    title: str = ""
+    """Its symptom, such as "lost write"."""
 
     @property
     def is_simulated(self) -> bool:
@@ -168,6 +172,9 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     groups: dict[str, list[dict[str, Any]]] = {}
     for row in ask(COUNT):
         groups.setdefault(row["finding"], []).append(row)
+    titles: dict[str, list[str]] = {}
+    for row in ask("SELECT finding, title FROM found ORDER BY started, path"):
+        titles.setdefault(row["finding"], []).append(row["title"])
     found = []
     for name, counted in groups.items():
         if name not in newest:
@@ -176,10 +183,13 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         remark, last = next(marked, Remark()), newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
         seen = [row for row in counted if not row["bugs"]] or counted
-        own = [row for row in seen if not row["is_replay"]] or seen
-        runs = sum(row["runs"] for row in own)
-        also = tuple(sorted(merged for merged, said in remarks.items() if said.same_as == name))
-        one, other = min(own, key=lambda row: row["first"]), max(own, key=lambda row: row["last"])
+        originals = [row for row in seen if not row["is_replay"]] or seen
+        runs = sum(row["runs"] for row in originals)
+        also = tuple(sorted(merged for merged, mark in remarks.items() if mark.same_as == name))
+        earliest, latest = (
+            min(originals, key=lambda row: row["first"]),
+            max(originals, key=lambda row: row["last"]),
+        )
         found.append(
             Finding(
                 id=name,
@@ -191,12 +201,14 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 remark=remark,
                 runs=runs,
                 of=max(
-                    runs, sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in own})
+                    runs,
+                    sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in originals}),
                 ),
-                first=Sighting(one["first"], one["revision"]),
-                last=Sighting(other["last"], other["revision"]),
-                bugs=tuple(sorted({bug for row in own for bug in row["bugs"].split()})),
+                first=Sighting(earliest["first"], earliest["revision"]),
+                last=Sighting(latest["last"], latest["revision"]),
+                bugs=tuple(sorted({bug for row in originals for bug in row["bugs"].split()})),
                 **_replay(index.store, (name, *also), easiest[name], index),
+                title=best_title(titles[name]),
                 also=also,
                 nights=tuple(nights.get(name, ())),
             )
@@ -234,6 +246,8 @@ def find(found: Sequence[Finding], name: str) -> Finding:
     exact = [each for each in found if name in (each.id, *each.also)]
     # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
     exact = exact or [finding for finding in found if name in broader_ids(finding.id)][:1]
+    # Up to 0.8.0, the read of a value that nobody wrote had the ID of a stale read.
+    exact = exact or [finding for finding in found if name == as_stale_read(finding.id)]
     if alike := exact or [each for each in found if any(name in one for one in (each.id, *each.also))]:
         first = min(alike, key=lambda each: len(each.id))
         if all(each.id.startswith(first.id) for each in alike):  # others were split off it

@@ -32,6 +32,10 @@ _RUNTIME = re.compile(
     r"|java\.|jdk\.|sun\.|<unknown>"
 )
 """Frames that are the same in every crash."""
+_TRAMPOLINE = re.compile(r"__restore_rt|<signal handler called>|__kernel_rt_sigreturn|\b_sigtramp\b")
+"""The frame between a signal handler and the code that the signal interrupted."""
+_UNNAMED_IN_LIBC = re.compile(r"/lib(c|pthread)[.-][\w.]*\(\+0x")
+_HANDLER = re.compile(r"sig(nal|segv|abrt)|segv|crash|fatal|(stack|back)_?trace", re.IGNORECASE)
 _LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
 LAST_LINES = 12
 """An error further up in the log is one that the program has survived."""
@@ -76,11 +80,11 @@ def cause_of(status: str, log: str) -> Cause:
         frames = _frames(lines) or _python_frames(lines) or _erlang_frames(log)
     else:
         last = last_sentence(lines)
-        own = [] if last is None else lines[: last + 1]
+        last_words = [] if last is None else lines[: last + 1]
         # What a program logged says why it chose to exit or to abort, but not why another signal killed it.
         if status.startswith("signal"):
-            own = own[-1:] if "SIGABRT" in status else []
-        message = _LOG_PREFIX.sub("", _error_in(own)) or status
+            last_words = last_words[-1:] if "SIGABRT" in status else []
+        message = _LOG_PREFIX.sub("", _error_in(last_words)) or status
         frames = _frames(lines) if any(line.startswith(BACKTRACE) for line in lines) else []
     message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
     return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
@@ -88,13 +92,13 @@ def cause_of(status: str, log: str) -> Cause:
 
 def _error_in(lines: list[str]) -> str:
     """Return the line that says what went wrong. A program's last lines are often advice, or its farewell."""
-    said = [line.strip() for line in lines[-LAST_LINES:] if not _NO_NEWS.search(line)]
+    logged = [line.strip() for line in lines[-LAST_LINES:] if not _NO_NEWS.search(line)]
     for sign in (_ERROR_LEVEL, _COMPLAINT):
-        if errors := [line for line in said if sign.search(line)]:
+        if errors := [line for line in logged if sign.search(line)]:
             return errors[-1]
     # What is printed past the logger, right before the exit, is the reason for it.
-    if said and said[-1] == lines[-1].strip() and not _LOG_PREFIX.match(said[-1]):
-        return said[-1]
+    if logged and logged[-1] == lines[-1].strip() and not _LOG_PREFIX.match(logged[-1]):
+        return logged[-1]
     return ""
 
 
@@ -104,8 +108,8 @@ def _message(lines: list[str]) -> str:
         first = next((line for line in lines if re.search("==> |crashed by signal|Guru", line)), first)
         return _LOG_PREFIX.sub("", first)
     if first.startswith(("panicked at", "terminate called", "BOOT FAILED")) and lines[1:]:
-        said = next((line.strip() for line in lines[1:] if re.search(r"\w", line) and line[-1] != ":"), "")
-        return first if first.startswith("panicked at '") else f"{first.removesuffix(':')}: {said}"
+        logged = next((line.strip() for line in lines[1:] if re.search(r"\w", line) and line[-1] != ":"), "")
+        return first if first.startswith("panicked at '") else f"{first.removesuffix(':')}: {logged}"
     if assertion := re.search(r"Assertion .* failed", first):
         return assertion[0]
     if fatal := re.search(r'"msg":"([^"]*)"', first):
@@ -115,10 +119,11 @@ def _message(lines: list[str]) -> str:
 
 def _frames(lines: list[str]) -> list[str]:
     frames: list[str] = []
-    for line in lines[1:]:
+    trampoline = _unnamed_trampoline(lines)
+    for number, line in enumerate(lines[1:], start=1):
         if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ", "------")):
             break  # the stack of another thread
-        if "__restore_rt" in line or "<signal handler called>" in line:
+        if number == trampoline or _TRAMPOLINE.search(line):
             frames.clear()  # they were those of the program's signal handler
         elif found := _FRAME.search(line):
             name = next(filter(None, found.groups()))
@@ -126,6 +131,23 @@ def _frames(lines: list[str]) -> list[str]:
     # Without a debugger, glibc still names the function of an assertion.
     assertion = re.search(r":\d+: (?:.* )?([\w:]+)(?:\(.*\))?: Assertion", lines[0])
     return frames or ([assertion[1]] if assertion else [])
+
+
+def _unnamed_trampoline(lines: list[str]) -> int | None:
+    """Return the line of the trampoline in a stack that a handler has printed with glibc's `backtrace`.
+
+    It is the first frame of libc without a name. So is the start of a thread, but no function of the program
+    follows that. And so is the caller of a callback, so a named frame above has to look like a handler's.
+    """
+    first = next((number for number, line in enumerate(lines) if _UNNAMED_IN_LIBC.search(line)), None)
+    if first is None:
+        return None
+    above, below = (
+        [name for found in filter(None, map(_FRAME.search, part)) if (name := found["glibc"])]
+        for part in (lines[:first], lines[first:])
+    )
+    is_below_a_handler = any(map(_HANDLER.search, above))
+    return first if is_below_a_handler and not all(map(_RUNTIME.match, below)) else None
 
 
 def _python_frames(lines: list[str]) -> list[str]:

@@ -2,7 +2,7 @@
 
 Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
 
-    in a history    the kinds of edges in its cycle, or that a value written once appears twice
+    in a history    its anomaly of isolation, or that a value written once appears twice
     in notes        the kinds of the notes, in the order in which the violation cites them
     a crash         the exception, and the innermost functions of the system's own code
 
@@ -14,7 +14,8 @@ fail, so their violations carry a *signature* (`judging/signatures.py`), which e
     minio-lin-3f9a2c-81be-under-kill    once shrunk, the faults that it needs
     minio-lin-3f9a2c-07d4-no-faults     it showed before any fault
 
-A mark on a shorter ID holds for the longer ones, unless they have their own.
+A mark on a shorter ID holds for the longer ones, unless they have their own. A crash with a known cause has
+one ID however its process ended (`compat/findings.py`).
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
 client misses. A simulated run belongs to the finding of the violation that is nearest to the cause. Of a real
@@ -24,12 +25,13 @@ server nobody knows which violation follows from which, so each distinct one is 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
-from hashlib import sha256
+from dataclasses import dataclass, field, replace
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
-from ..compat.findings import current_id
+from ..compat.findings import current_id, keeps_its_edges
+from ..support.finding_ids import signature_digest, slug, symptom_digest
+from .titles import best_title, capitalized, has_repeated_value, is_alone, title_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -40,8 +42,13 @@ NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/
 SIGNATURE, UNDER = "signature", "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}.+)?")
 REPEATED = "repeated"
+OUTAGES = ("LIVE", "UNREADABLE")
+MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
+"""Signatures that are one finding: which operation meets a lost write, and what it finds, is chance."""
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first."""
+CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
+"""Where a violation shows, by distance from its cause."""
 CRASH_FRAMES = 3
 """Number of innermost functions that identify a crash. Callers further out differ by chance."""
 
@@ -57,6 +64,8 @@ class Fingerprint:
     """The shape in words; equal shapes of one kind and system are one finding."""
     sentence: str
     """The summary of this failure's violation."""
+    title: str = field(default="", compare=False)
+    """Its symptom in a few words (`titles.py`)."""
 
 
 NOTHING = Fingerprint("", "", "", "")
@@ -66,14 +75,16 @@ NOTHING = Fingerprint("", "", "", "")
 def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerprint:
     """Return the finding to which a failed run belongs, from its violations as `verdict.json` has them."""
     violation = nearest(violations)
-    kind, shape = violation["kind"], shape_of(violation)
-    digest = sha256(f"{system}\n{kind}\n{shape}".encode()).hexdigest()[:6]
-    name = re.sub(r"[^a-z0-9]+", "-", f"{system}-{kind}".lower()).strip("-")
-    name, sentence = f"{name}-{digest}", str(violation.get("summary", ""))
+    return replace(_untitled(system, violation), title=_title(violation, violations))
+
+
+def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
+    kind, shape, sentence = violation["kind"], shape_of(violation, system), str(violation.get("summary", ""))
+    name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
         return Fingerprint(name, kind, shape, sentence)
     needs = signature.get("needs")
-    name += "-" + sha256(f"{signature['shape']}\n{needs == []}".encode()).hexdigest()[:4]
+    name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
     if needs is not None:
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
         name += f"{UNDER}{faults}" if needs else "-no-faults"
@@ -83,17 +94,13 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
 def grouped_shape(violation: Mapping[str, Any]) -> str:
     """Return the shape by which a violation with a signature is grouped.
 
-    Whether a stale read finds nothing is chance. A read of a value that nobody wrote is another bug, and its
-    witness is that read alone.
+    A read of a value that nobody wrote is another bug than a missed write. Its witness is that read alone.
     """
     evidence = violation["evidence"]
     shape: str = evidence[SIGNATURE]["shape"]
-    if violation["kind"] != "LIN" or shape not in ("read", "get", "read nothing", "get nothing"):
+    if violation["kind"] != "LIN" or shape not in MISSED_A_WRITE:
         return shape
-    if shape.endswith(" nothing"):
-        return shape.removesuffix(" nothing")
-    is_alone = len(evidence.get("operations", ())) == 1 and evidence.get("start") is None
-    return f"{shape} unwritten" if is_alone else shape
+    return "read unwritten" if is_alone(evidence) and shape in ("read", "get", "cas applied") else "read"
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
@@ -102,13 +109,30 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
     for violation in _leading_first(violations):
         kind, signature = violation["kind"], violation.get("evidence", {}).get(SIGNATURE)
-        if distinct and (not signature or (has_crashed and kind in ("LIVE", "UNREADABLE"))):
+        if distinct and (not signature or (has_crashed and kind in OUTAGES)):
             continue
-        finding = fingerprint(system, [violation])
+        finding = _untitled(system, violation)
         # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
         distinction = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
-        distinct.setdefault((kind, distinction), finding)
+        if (kind, distinction) not in distinct:
+            distinct[kind, distinction] = replace(finding, title=_title(violation, violations))
     return list(distinct.values())
+
+
+def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
+    """Return the titles of all findings of a run, as a heading. It is empty without a violation."""
+    return capitalized("; ".join(dict.fromkeys(finding.title for finding in fingerprints("", violations))))
+
+
+def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> str:
+    """Title a finding by all of its witnesses. If it stands for the whole run, add what clients saw."""
+    same_kind = [found for found in violations if found["kind"] == violation["kind"]]
+    shape = _untitled("", violation).shape
+    title = best_title(title_of(found) for found in same_kind if _untitled("", found).shape == shape)
+    if SIGNATURE in violation.get("evidence", {}) or _distance(violation)[0] >= IN_HISTORY:
+        return title
+    seen_by_clients = best_title(title_of(found) for found in violations if _distance(found)[0] == IN_HISTORY)
+    return f"{title}; {seen_by_clients}" if seen_by_clients else title
 
 
 def blamed_in(shape: str) -> str:
@@ -143,13 +167,13 @@ def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:
     kind = violation["kind"]
     first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     if kind == "CRASH":
-        return 0, first
-    if kind in ("LIVE", "UNREADABLE"):
-        return 3, first
-    return 1 if violation.get("evidence", {}).get("notes") else 2, first
+        return CRASH, first
+    if kind in OUTAGES:
+        return OUTAGE, first
+    return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY, first
 
 
-def shape_of(violation: Mapping[str, Any]) -> str:
+def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     """Return what is left of a violation without names and values."""
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
@@ -162,20 +186,9 @@ def shape_of(violation: Mapping[str, Any]) -> str:
     if anomaly := evidence.get("anomaly"):
         return str(anomaly)
     if cycle := evidence.get("circle"):
-        return " ".join(sorted({each["why"] for each in cycle}))
-    return REPEATED if _repeats(evidence) else ""
-
-
-def _repeats(evidence: Mapping[str, Any]) -> bool:
-    """Return whether the non-linearizable result contains a value twice that was written once."""
-    operations = evidence.get("operations", ())
-    stuck = evidence.get("stuck")
-    found = next((each.get("result") for each in operations if each["position"] == stuck), None)
-    if isinstance(found, str):
-        written = {value for each in operations if isinstance(value := each.get("value"), str) and value}
-        # The longest first: "v1" is no part of "v10".
-        found = re.findall("|".join(map(re.escape, sorted(written, key=len, reverse=True))) or "$^", found)
-    return isinstance(found, list) and len(found) > len({repr(each) for each in found})
+        is_by_edges = violation["kind"] != "LIN" or keeps_its_edges(system)
+        return " ".join(sorted({edge["why"] for edge in cycle})) if is_by_edges else ""
+    return REPEATED if has_repeated_value(evidence) else ""
 
 
 def _crash(evidence: Mapping[str, Any]) -> str:

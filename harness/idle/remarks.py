@@ -11,6 +11,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
+    from ..judging.draft import Draft, StoredRun
     from ..spec.record import Outcome
     from ..spec.run_spec import RunSpec
 
@@ -43,3 +44,8 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
             f"The run waited {waited / SECOND:,.0f} s without a fault. If the system recovers by a longer "
             "timer, add --skip-idle with more than that time, such as --skip-idle 2h."
         )
+
+
+def judge_idle_time(run: StoredRun, draft: Draft) -> None:
+    """Add the remarks on idle time to a verdict."""
+    draft.remarks += remarks_on_idle_time(run.spec, run.outcome, draft.results)

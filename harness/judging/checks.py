@@ -29,6 +29,7 @@ from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
 from .simulated_keys import check_keys
 from .simulated_nodes import check_nodes
+from .symptoms import with_symptoms
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -89,7 +90,8 @@ def check_run(
     """Check every property of the system, the clients' history first."""
     run = as_run(recorded)
     results = [
-        _consistent(name, resolved, recorded.history, timeout, max_memory_mb) for name in resolved.of_history
+        with_symptoms(_consistent(name, resolved, recorded.history, timeout, max_memory_mb), recorded.history)
+        for name in resolved.of_history
     ]
     results += [_promise(promise, run, certain=recorded.certain) for promise in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):

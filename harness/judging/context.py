@@ -4,7 +4,8 @@ Checkers know positions in the history and lines of notes. This module adds node
 of a verdict's JSON. Times are seconds since the run began.
 
     faults        `id` (as in faults.jsonl; null for a simulated crash point), `fault`, `nodes`, `down` (the
-                  nodes that it stopped), `effect` (in words), `began`, `ended` (null: never)
+                  nodes that it stopped), `effect` (in words), `began`, `ended` (null: never), and any
+                  links that it `cut`, each as sender and receiver
     operations    those in the evidence: `position`, `node`, `time`, `end_time`; for a file with a layout of
                   its own also `client` and `line`
     strike        the last kill or power cut before the first violation, if any (`strikes.last_strike`)
@@ -69,8 +70,8 @@ def context_of(
         "operations": list(_operations(history, drawn, cited, lines)),
         "notes": [
             {"node": note.node, "line": note.line, "time": _seconds(note.time)}
-            for own in (notes.values() if notes and places else ())
-            for note in own
+            for of_node in (notes.values() if notes and places else ())
+            for note in of_node
             if (note.node, note.line) in places
         ],
     }
@@ -156,6 +157,7 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
         "nodes": list(record.nodes),
         "down": list(record.silent),
         "effect": _cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
+        **({"cut": sorted(map(list, cut))} if cut and not record.silent else {}),
         "began": _seconds(began),
         "ended": _seconds(record.cleared),
         **({} if record.took_effect else {"took_effect": False}),
@@ -171,7 +173,9 @@ def _cut_in_words(links: Collection[tuple[str, str]]) -> str:
                 clauses.append(f"{listed(sources)} cut off from {listed(left)}")
             told.update(sources)
         return "; ".join(clauses)
-    return "; ".join(f"{listed(one)} can't send to {listed(other)}" for one, other in _by_targets(links))
+    return "; ".join(
+        f"{listed(senders)} can't send to {listed(receivers)}" for senders, receivers in _by_targets(links)
+    )
 
 
 def _by_targets(links: Iterable[tuple[str, str]]) -> list[tuple[list[str], tuple[str, ...]]]:
@@ -180,9 +184,11 @@ def _by_targets(links: Iterable[tuple[str, str]]) -> list[tuple[list[str], tuple
     for source, target in sorted(links):
         targets[source].append(target)
     groups = defaultdict(list)
-    for source, own in targets.items():
-        groups[tuple(own)].append(source)
-    return sorted(((sources, own) for own, sources in groups.items()), key=lambda group: -len(group[1]))
+    for source, receivers in targets.items():
+        groups[tuple(receivers)].append(source)
+    return sorted(
+        ((sources, receivers) for receivers, sources in groups.items()), key=lambda group: -len(group[1])
+    )
 
 
 def _crash(point: CrashPoint, time: int) -> dict[str, Any]:

@@ -79,6 +79,11 @@ def remarks_on_elections(
     return [f"{shared.sentence} {ADVICE}"]
 
 
+def two_leaders_in(remarks: Sequence[str]) -> str:
+    """Return the remark of a verdict that names two leaders of one term, or ""."""
+    return next((remark for remark in remarks if remark.endswith(ADVICE)), "")
+
+
 def _terms(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[Term]:

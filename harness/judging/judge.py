@@ -25,8 +25,7 @@ from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.systems.contract import SECOND
 
-from .. import parts
-from ..backends.capabilities import FOREIGN, can, is_adapter
+from ..backends.capabilities import FOREIGN, can
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
 from ..errors import UsageError
@@ -42,17 +41,15 @@ from ..support.typed_json import to_json
 from ..verdict import Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
-from .elections import remarks_on_elections
+from .draft import Draft, StoredRun, amendments
 from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .outage_context import outage_context
-from .remarks.disk_faults import last_strike, remarks_on_exits, remarks_on_strikes
+from .remarks.disk_faults import last_strike
 from .remarks.final_reads import unless_one_node_was_read
-from .remarks.hints import hints_for_the_author, other_size, remarks_on_errors
-from .remarks.lost_replies import remarks_on_lost_replies
-from .remarks.node_events import remarks_on_events
+from .remarks.hints import other_size
 from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
-from .remarks.programs import remarks_on_programs, remarks_on_shared_hosts
+from .remarks.ranking import ranked_remarks
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
@@ -61,9 +58,9 @@ from .signatures import first_in_time, signed
 from .soundness import gates_of_run, why_cut_short
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
-    from splitbrain.checkers.result import CheckResult
+    from splitbrain.checkers.result import CheckResult, Violation
     from splitbrain.systems.promise import NodeNote
 
     from ..store.directory import RunDirectory
@@ -90,86 +87,22 @@ def judge(
         resolved = resolve(spec)
     except UsageError as error:
         return _stored_verdict(directory, record, error)
-    members = resolved.members(spec)
-    history = history_of_workload(_history(directory, max_memory_mb), resolved.workload)
-    outcome = record.outcome or Outcome(ended=max([0, *history.time, *history.end_time]), interrupted=True)
     try:
-        notes = load_notes(directory.path, outcome.clock, outcome.origins)
-        notes = current_notes(directory.path, spec.system, notes)
-        edited = altered(directory, record)
+        run, edited = _read(directory, record, resolved, max_memory_mb), altered(directory, record)
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
-    second_run = second_run_of(directory)
-    facts = stored_facts(spec, resolved, outcome, history, notes)
-    facts = replace(facts, has_served_beside=second_run.served_beside)
-    recorded = RecordedRun(
-        history=history,
-        members=members,
-        notes={each.name: notes.get(each.name, []) for each in members},
-        records=outcome.faults,
-        exits=outcome.exits or crashes(facts),
-        excused=outcome.excused,
-        ended=outcome.ended,
-        reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
-        certain=outcome.reach is not None and not outcome.interrupted,
-        waits=outcome.waits,
-        epoch=outcome.epoch,
-        margins=outcome.margins,
-        quick=is_quick(spec),
-        settled=settled_at(spec),
-        concurrency=spec.concurrency,
-    )
-    timeout = DEFAULT_TIMEOUT if timeout is None else timeout
-    checked = check_run(resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
-    checked = without_slow_answers(checked, second_run.only_slow)
-    judgement = judge_facts(facts, checked, recorded.notes, interrupted=outcome.interrupted)
-    results = _in_context(judgement, spec, outcome, history, directory)
-    if edited:
-        results = [_void(each, edited) for each in results]
-    windows = [(each.began, each.ended) for each in outcome.faults if each.began is not None]
-    measurements, gates = measure(history, windows), [*judgement.gates]
-    if resolved.uses_maelstrom:
-        measurements |= parts.measure_programs(history, notes, resolved.workload)
-        gates += parts.replies(history, resolved.workload)
+    outcome, history, notes = run.outcome, run.history, run.notes
+    recorded, judgement = _check(run, DEFAULT_TIMEOUT if timeout is None else timeout, max_memory_mb)
+    draft, optional = _draft(run, judgement, edited), OptionalSteps()
+    for amend in amendments(run):
+        amend(run, draft)
+    results, measurements = draft.results, draft.measurements
     ended = why_cut_short(directory, record, results)
-    gates += gates_of_run(directory, record, outcome, results, ended)
-    violations = [each for result in results for each in result.violations]
-    optional, strike = OptionalSteps(), None
-    if outcome.ending:
-        strike = optional.take("The last crash", lambda: last_strike(outcome.faults, violations, history))
-    context = context_of(
-        violations,
-        history,
-        notes=notes,
-        faults=judgement.facts.faults,
-        crashes=outcome.crashes,
-        mishaps=outcome.mishaps,
-        size=other_size(spec, resolved.system),
-    )
-    context |= outage_context(judgement, interrupted=outcome.interrupted)
-    if spec.plan.trials:
-        gates = parts.gates_for_trials(gates, spec.plan, directory)
-        context |= parts.context_of_trials(spec.plan, directory)
-    beyond_the_claims = not_promised(resolved.system, spec.faults)
-    of_parts: list[str] = []
-    if spec.endpoints:
-        of_parts += parts.remarks_on_what_is_left(outcome)
-    if is_adapter(resolved.system):
-        of_parts += parts.remarks_on_idle_time(spec, outcome, results)
-        beyond_the_claims = beyond_the_claims or parts.beyond_roles(resolved.system, outcome.faults, members)
-    remarks: list[Callable[[], Iterable[str]]] = [
-        lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
-        lambda: strike["lost"] if strike else (),
-        lambda: remarks_on_lost_replies(outcome.faults, violations, history),
-        lambda: remarks_on_events(notes),
-        lambda: remarks_on_exits(outcome.excused),
-        lambda: hints_for_the_author(history, notes),
-        lambda: judgement.remarks,
-        lambda: remarks_on_errors(history, resolved, gates, violations),
-    ]
+    draft.gates += gates_of_run(directory, record, outcome, results, ended)
+    draft.context |= _context(run, judgement, draft.violations, optional)
     return conclude(
         results,
-        gates=[each for each in gates if each.gate not in resolved.system.skipped_gates],
+        gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],
         requirements=[
             Requirement(
                 bound.text, bound.held(measurements), measurements.get(bound.measurement.replace("-", "_"))
@@ -177,7 +110,7 @@ def judge(
             for bound in parse_requirements(record.require)
         ],
         cut_short=ended,
-        not_promised=beyond_the_claims,
+        not_promised=draft.not_promised,
         run=str(directory.path),
         model=record.model or None,
         operations=len(history),
@@ -191,16 +124,8 @@ def judge(
         sensitivity=optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec)),
         coverage=optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes))
         or {},
-        remarks=[
-            *remarks_on_elections(resolved.system, members, notes, violations),
-            *facts.errors,
-            *of_parts,
-            *remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
-            *remarks_on_shared_hosts(resolved.cluster(spec).shared_hosts),
-            *chain.from_iterable(optional.sentences("A remark", source) for source in remarks),
-            *optional.remarks,
-        ],
-        context=context | ({"strike": strike} if strike else {}),
+        remarks=ranked_remarks(run, draft, judgement, optional),
+        context=draft.context,
         trace=outcome.trace,
         replay=shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())]),
     )
@@ -220,18 +145,86 @@ def judge_and_keep(directory: RunDirectory) -> Verdict:
     return verdict
 
 
-def _in_context(
-    judgement: Judgement, spec: RunSpec, outcome: Outcome, history: History, directory: RunDirectory
-) -> list[CheckResult]:
+def _read(
+    directory: RunDirectory, record: RunRecord, resolved: Resolved, max_memory_mb: int | None
+) -> StoredRun:
+    history = history_of_workload(_history(directory, max_memory_mb), resolved.workload)
+    outcome = record.outcome or Outcome(ended=max([0, *history.time, *history.end_time]), interrupted=True)
+    notes = load_notes(directory.path, outcome.clock, outcome.origins)
+    notes = current_notes(directory.path, record.spec.system, notes)
+    return StoredRun(directory, record.spec, resolved, outcome, history, notes)
+
+
+def _check(run: StoredRun, timeout: float, max_memory_mb: int | None) -> tuple[RecordedRun, Judgement]:
+    """Gather the facts, run the checkers, and apply the rules."""
+    second_run = second_run_of(run.directory)
+    facts = stored_facts(run.spec, run.resolved, run.outcome, run.history, run.notes)
+    facts = replace(facts, has_served_beside=second_run.served_beside)
+    recorded = _for_checkers(run, facts)
+    checked = check_run(run.resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    checked = without_slow_answers(checked, second_run.only_slow)
+    return recorded, judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
+
+
+def _for_checkers(run: StoredRun, facts: Facts) -> RecordedRun:
+    spec, outcome, members = run.spec, run.outcome, run.resolved.members(run.spec)
+    return RecordedRun(
+        history=run.history,
+        members=members,
+        notes={each.name: run.notes.get(each.name, []) for each in members},
+        records=outcome.faults,
+        exits=outcome.exits or crashes(facts),
+        excused=outcome.excused,
+        ended=outcome.ended,
+        reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
+        certain=outcome.reach is not None and not outcome.interrupted,
+        waits=outcome.waits,
+        epoch=outcome.epoch,
+        margins=outcome.margins,
+        quick=is_quick(spec),
+        settled=settled_at(spec),
+        concurrency=spec.concurrency,
+    )
+
+
+def _draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
+    results = _in_context(judgement, run)
+    windows = [(fault.began, fault.ended) for fault in run.outcome.faults if fault.began is not None]
+    return Draft(
+        results=[_void(result, edited) for result in results] if edited else results,
+        gates=[*judgement.gates],
+        measurements=measure(run.history, windows),
+        not_promised=not_promised(run.resolved.system, run.spec.faults),
+    )
+
+
+def _context(
+    run: StoredRun, judgement: Judgement, violations: Sequence[Violation], optional: OptionalSteps
+) -> dict[str, Any]:
+    outcome, strike = run.outcome, None
+    if outcome.ending:
+        strike = optional.take("The last crash", lambda: last_strike(outcome.faults, violations, run.history))
+    context = context_of(
+        violations,
+        run.history,
+        notes=run.notes,
+        faults=judgement.facts.faults,
+        crashes=outcome.crashes,
+        mishaps=outcome.mishaps,
+        size=other_size(run.spec, run.resolved.system),
+    )
+    context |= outage_context(judgement, interrupted=outcome.interrupted)
+    return context | ({"strike": strike} if strike else {})
+
+
+def _in_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
     """Return the results of the checks, with what only the run knows: its logs, nodes and faults."""
-    facts = judgement.facts
+    facts, outcome, history, directory = judgement.facts, run.outcome, run.history, run.directory
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
-    if spec.mix is not UNSET:  # older runs keep their findings' IDs
+    if run.spec.mix is not UNSET:  # older runs keep their findings' IDs
         results = [unless_one_node_was_read(facts, result) for result in results]
     if outcome.ending is not None and can(facts.system, FOREIGN):  # as above
         results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
-    if spec.endpoints:
-        results = [parts.with_endpoints(result, history, spec.endpoints) for result in results]
     return results
 
 

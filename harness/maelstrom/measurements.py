@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
     from splitbrain.systems.promise import NodeNote
 
+    from ..judging.draft import Draft, StoredRun
     from ..workloads.base import Workload
 
 MESSAGES = "routed"
@@ -87,3 +88,9 @@ def replies(history: History, workload: type[Workload]) -> list[Gate]:
     return [
         Gate("requests-answered", not observed, observed or {"types": len({kind for kind, _ in outcomes})})
     ]
+
+
+def judge_programs(run: StoredRun, draft: Draft) -> None:
+    """Add Maelstrom's measurements and sanity check to a verdict."""
+    draft.measurements |= measure_programs(run.history, run.notes, run.resolved.workload)
+    draft.gates += replies(run.history, run.resolved.workload)

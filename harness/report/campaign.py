@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..findings.nights import FAILING
+from ..findings.titles import capitalized, title_of
 from .code_changes import changes_file
 from .explore import extent_in_words
 from .junit import JunitCase, Suite, render_suites
@@ -33,7 +34,11 @@ class CampaignLine(LiveLine):
             return
         rate = (runs - before) / seconds if seconds else 0.0
         ends = "" if left is None else f"  {duration(left)} left"
-        self.say(f"{plural(runs, 'run')}  {rate:.1f} runs/s  {failures:,} failed{ends}", seconds)
+        self.say(
+            f"{plural(runs, 'run')}  {rate:.1f} runs/s  {failures:,} failed{ends}",
+            seconds,
+            state=failures > 0,
+        )
 
 
 def duration(seconds: float) -> str:
@@ -60,7 +65,12 @@ def render_campaign(
     if len(findings) > len(shown):
         evidence.append([f"The report has {plural(len(findings) - len(shown), 'more finding')}."])
     evidence += [
-        [f"{each['id']}  {printable(each['told'])}", *wrap(each["replayed"], width, "    ")] for each in quiet
+        [
+            heading_of(each),
+            f"    {each['id']}  {printable(each['told'])}",
+            *wrap(each["replayed"], width, "    "),
+        ]
+        for each in quiet
     ]
     tested = [
         line for each in _limits(summary, verbose=verbose) for line in wrap(each, width - len(GAP), rest=GAP)
@@ -82,6 +92,11 @@ def render_campaign(
         first = ["show", shown[0]["id"]] if shown else []
         commands.append(command_line("next", "findings", *first, "--store", summary["store"]))
     return joined([*sections, commands])
+
+
+def heading_of(finding: Mapping[str, Any]) -> str:
+    """Return the title of a finding. The summaries of earlier releases have only its kind."""
+    return printable(capitalized(finding.get("title") or title_of(finding)))
 
 
 def change_of(finding: Mapping[str, Any]) -> str:
@@ -170,9 +185,10 @@ def render_campaign_junit(summary: Mapping[str, Any]) -> str:
 
 def _finding_case(finding: Mapping[str, Any]) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
-    told = f"{finding['told']}: {finding['sentence']} Repeat it: {finding['command']}"
+    told = f"{heading_of(finding)} ({finding['told']}): {finding['sentence']} Repeat it: {finding['command']}"
     outcome = "failure" if finding["wanting"] else "" if finding["change"] == "gone" else "skipped"
     details = [*(finding["brief"] or finding["replayed"]).splitlines(), "", finding["command"]]
+    # CI follows a case by its name, and a title may change with the next run.
     return JunitCase("findings", finding["id"], outcome, told, details)
 
 
@@ -208,7 +224,8 @@ def what(test: Mapping[str, Any]) -> str:
 def _finding(each: Mapping[str, Any], width: int, *, with_story: bool) -> list[str]:
     story = [f"    {line}".rstrip() for line in each["brief"].splitlines()] if with_story else []
     return [
-        f"{each['id']}  {printable(each['told'])}: {rate_of(each)}",
+        heading_of(each),
+        f"    {each['id']}  {printable(each['told'])}: {rate_of(each)}",
         *(story or wrap(each["sentence"], width, "    ")),
         f"    {printable(each['command'])}",
     ]
@@ -230,7 +247,9 @@ def render_dry_run(dry_run: Mapping[str, Any]) -> str:
         f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(each)}."
         for each in dry_run["canaries"]
     ]
-    told += [f"It would first replay {', '.join(dry_run['replays'])}."] if dry_run["replays"] else []
+    told += (
+        [f"It would first replay the findings {', '.join(dry_run['replays'])}."] if dry_run["replays"] else []
+    )
     told += [f"It would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
     lines = [line for each in (*told, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..findings.catalog import OPEN_STATES
-from .campaign import change_of, covered, duration, is_failing, looked, rate_of, what
+from .campaign import change_of, covered, duration, heading_of, is_failing, looked, rate_of, what
 from .pages import render
 from .verdict import WORDS
 
@@ -61,6 +61,7 @@ def _finding(each: Mapping[str, Any], store: str) -> dict[str, Any]:
         "brief": "",
         "replayed": "",
         **each,
+        "heading": heading_of(each),
         "change": change_of(each),
         "rate": rate_of(each) if is_failing(each) else "",
         "link": f"/finding/{quote(each['id'])}",

@@ -6,11 +6,14 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..findings.fingerprint import title_of_run
+from ..findings.titles import title_of
 from ..search.verdict import article
 from .coverage import render_coverage
 from .progress import LOG_LINE_SECONDS, LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
+from .witness.view import clearest_first
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -26,19 +29,22 @@ class ExplorationLine(LiveLine):
         """Show runs, virtual hours and violations after `seconds` of real time."""
         rate = runs / seconds if seconds > 0 else 0.0
         done = f"{plural(runs, 'run')}  {rate:,.1f} runs/s  {virtual:.2f} hours simulated"
-        self.say(f"{seconds:6.1f} s  {done}  {plural(violations, 'violation')}", seconds)
+        self.say(
+            f"{seconds:6.1f} s  {done}  {plural(violations, 'violation')}", seconds, state=violations > 0
+        )
 
     def pilots(self, seconds: float) -> None:
         """Show that the pilot runs go on, if they are slow enough to notice."""
         if seconds >= LOG_LINE_SECONDS:
-            self.say(
-                f"{seconds:6.1f} s  Preparing the search: trial runs show where it can crash the nodes",
-                seconds,
-            )
+            self.say("Preparing the search: trial runs show where it can crash the nodes", seconds)
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""
-        self.say(f"{seconds:6.1f} s  {tried:,} of {plural(points, 'point')}  {harmful:,} failed", seconds)
+        self.say(
+            f"{seconds:6.1f} s  {tried:,} of {plural(points, 'point')}  {harmful:,} failed",
+            seconds,
+            state=harmful > 0,
+        )
 
 
 def render_campaign(
@@ -72,7 +78,7 @@ def render_campaign(
     worst, *others = verdict["violations"]
     found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
     for each in others:
-        told = f"Also {each['kind']}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
+        told = f"Also {title_of(each)}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
         found += wrap(told, width, rest=GAP)
         if each["file"] not in (None, worst["file"]):
             found.append(f"{GAP}splitbrain replay {shlex.quote(each['file'])}")
@@ -114,8 +120,14 @@ def with_found(
     width: int,
 ) -> str:
     """Show what a search found by the witness in its run's verdict; without one, by its summary."""
-    violations = (each for each in (run or {}).get("violations", ()) if each["kind"] == found["kind"])
-    return with_witness(head, next(violations, found), (run or {}).get("context"), rest, width)
+    violations = (run or {}).get("violations", ())
+    of_its_kind = clearest_first(
+        [violation for violation in violations if violation["kind"] == found["kind"]]
+    )
+    context = (run or {}).get("context")
+    return with_witness(
+        head, next(iter(of_its_kind), found), context, rest, width, title=title_of_run(violations)
+    )
 
 
 def _commands(file: str | None) -> list[str]:

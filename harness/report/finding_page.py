@@ -12,7 +12,7 @@ from ..findings.catalog import OPEN_STATES, Sighting
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
-from .findings import bisect_command, folder_of, night_in_words, rows_of, sighting, state_of
+from .findings import bisect_command, folder_of, heading_of, night_in_words, rows_of, sighting, state_of
 from .stored_story import read_story
 from .text import clock
 from .witness.page import section_of
@@ -34,11 +34,12 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
     changed = read_changes(changes).splitlines() if changes else []
     violation = _witness(folder, finding.kind) if folder else None
     return {
+        "heading": heading_of(finding),
         "id": finding.id,
         "state": state_of(finding),
         "wanting": finding.state in OPEN_STATES,
         "sentence": violation["witness"].summary if violation else finding.sentence,
-        "facts": [(name, text) for name, text in rows_of(finding) if name != "state"],
+        "facts": [("ID", finding.id), *(row for row in rows_of(finding) if row[0] != "state")],
         "violation": violation,
         "positions": POSITIONS,
         "clock": clock,

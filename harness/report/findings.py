@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.nights import Night, last_gone
+from ..findings.titles import capitalized
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from ..store.recognise import shrunk_runs
@@ -27,10 +28,15 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 
-HEADING = "Failed runs that look alike are one finding. Each begins with its ID and its state."
+HEADING = "Failed runs that look alike are one finding. Under its title are its ID and its state."
 MAX_DAMAGED_LISTED = 5
 MAX_NIGHTS_LISTED = 7
 MAX_CHANGED_LINES = 60
+
+
+def heading_of(finding: Finding) -> str:
+    """Return the title of a finding, as it leads in lists and pages."""
+    return printable(capitalized(finding.title))
 
 
 def state_of(finding: Finding) -> str:
@@ -122,7 +128,8 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
     width = terminal_width()
     lines = [*wrap(HEADING, width), ""] if found else []
     for each in found:
-        lines += [f"{each.id}  {printable(state_of(each))}", *wrap(each.sentence, width, "    ")]
+        lines += [heading_of(each), f"    {each.id}  {printable(state_of(each))}"]
+        lines += wrap(each.sentence, width, "    ")
         lines += wrap(f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}.", width, "    ")
         lines += [f"    {printable(each.command)}", ""]
     states = Counter(map(_counted_as, sorted(found, key=lambda each: STATES.index(each.state))))
@@ -145,7 +152,7 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
     longest, story = max(len(name) for name, _ in rows), read_story(finding.replay)
     return joined(
         [
-            [f"{finding.id}  {kind_in_words(finding.kind, finding.sentence)}"],
+            [heading_of(finding), f"{finding.id}  {kind_in_words(finding.kind, finding.sentence)}"],
             story.brief.splitlines() if story and story.brief else wrap(finding.sentence, width),
             [line for name, text in rows for line in wrap(text, width, f"{name:<{longest}}  ")],
             _nights(finding.nights, width),
@@ -207,6 +214,7 @@ def as_document(finding: Finding) -> dict[str, Any]:
     """Return a finding as JSON."""
     plain = ("id", "system", "kind", "shape", "sentence", "state", "runs", "of", "repeated", "command")
     return {name: getattr(finding, name) for name in plain} | {
+        "title": finding.title,
         "remark": to_json(finding.remark),
         "per_1000": round(finding.per_1000, 3),
         "first": finding.first._asdict(),

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ..errors import UsageError
+from ..findings.fingerprint import title_of_run
+from ..findings.titles import capitalized
 from ..store.directory import RunDirectory
 from .text import printable
 
@@ -87,9 +89,15 @@ def _of_verdict(verdict: Mapping[str, Any]) -> JunitCase:
     name = path.name
     if verdict.get("run") and (tested := _what_ran(Path(verdict["run"]))):
         name, details = tested, [f"Run {verdict['run']}.", *details]
-    return JunitCase(
-        str(path.parent), name, outcome, str(verdict["reason"]), details, float(verdict["seconds"])
-    )
+    return JunitCase(str(path.parent), name, outcome, _message(verdict), details, float(verdict["seconds"]))
+
+
+def _message(verdict: Mapping[str, Any]) -> str:
+    """Begin with the titles. A search has those of its findings, and a run or a file has the evidence."""
+    violations = verdict["violations"]
+    titles = "; ".join(dict.fromkeys(found["title"] for found in violations if found.get("title")))
+    heading = capitalized(titles) or title_of_run([found for found in violations if "evidence" in found])
+    return f"{heading}. {verdict['reason']}" if heading else str(verdict["reason"])
 
 
 def _what_ran(run: Path) -> str:

@@ -1,8 +1,8 @@
 """The progress line of a run, on standard error.
 
 On a terminal the line is redrawn in place, at most five times a second. Elsewhere (a CI log) a plain line is
-written every five seconds. Time is the run's own, as given to `update`. If standard error can't be written,
-progress stops but the run continues.
+written when the state has changed, at most every five seconds, and otherwise once a minute. Time is the run's
+own, as given to `update`. If standard error can't be written, progress stops but the run continues.
 """
 
 from __future__ import annotations
@@ -18,8 +18,14 @@ if TYPE_CHECKING:
 
 REDRAW_SECONDS = 0.2
 LOG_LINE_SECONDS = 5.0
+UNCHANGED_LOG_LINE_SECONDS = 60.0
 RATE_WINDOW_SECONDS = 1.0
-PHASES = {"heal": "ending the faults", "recovery": "recovering", "final": "last operations"}
+PHASES = {
+    "drain": "waiting for open operations",
+    "heal": "ending the faults",
+    "recovery": "recovering",
+    "final": "last operations",
+}
 
 
 class Sample(NamedTuple):
@@ -39,6 +45,8 @@ class LiveLine:
         self._on_terminal = self._stream.isatty()
         self._interval = REDRAW_SECONDS if self._on_terminal else LOG_LINE_SECONDS
         self._due = 0.0 if self._on_terminal else LOG_LINE_SECONDS
+        self._due_unchanged = 0.0
+        self._shown_state: object = None
         self._line = ""
         self._shown = ""
         self._silent = False
@@ -86,12 +94,14 @@ class LiveLine:
             times = f"{elapsed:5.1f} s".ljust(len(times) if duration else 0)
         if skipped:
             times = f"{elapsed:5.1f} s, for the nodes {elapsed + skipped:,.0f} s"
-        self.say(f"{times}  {speed}  {counts}  {on}", elapsed)
+        self.say(f"{times}  {speed}  {counts}  {on}", elapsed, state=on)
 
-    def say(self, line: str, elapsed: float, *, at_once: bool = False) -> None:
-        """Set the progress line, and draw it if that is due."""
+    def say(self, line: str, elapsed: float, *, at_once: bool = False, state: object = None) -> None:
+        """Set the progress line, and draw it if that is due. A new `state` is worth a line of a log."""
         self._line = line
-        if at_once or elapsed >= self._due:
+        is_wanted = self._on_terminal or state != self._shown_state or elapsed >= self._due_unchanged
+        if at_once or (is_wanted and elapsed >= self._due):
+            self._shown_state, self._due_unchanged = state, elapsed + UNCHANGED_LOG_LINE_SECONDS
             self._due = elapsed + self._interval
             self._draw()
 

@@ -67,8 +67,8 @@ def render_search(
     found, *others = verdict["violations"]
     also = []
     for finding in others:
-        label = "Known:" if finding.get("known") else "Also found"
-        also += wrap(f"{label} {finding['finding']}: {_brief(finding['summary'])}", width, rest=GAP)
+        label = "Known:" if finding.get("known") else "Also found:"
+        also += wrap(f"{label} {_named(finding)}: {_brief(finding['summary'])}", width, rest=GAP)
         also.append(command_line("report", "report", finding["run"]))
     return with_found(
         head,
@@ -108,7 +108,7 @@ def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[
     settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
     how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
     known = " It is marked as known, and the search found nothing new." if found.get("known") else ""
-    lines = wrap(f"Found {found['finding']} {how}.{known}", width)
+    lines = wrap(f"Found: {_named(found)}, {how}.{known}", width)
     if shrunk := found.get("shrunk"):
         run = shrunk["files"][1] if shrunk["repeated"] else found["run"]
         lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]
@@ -121,6 +121,10 @@ def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[
         command_line("repeat", "replay", run),
         command_line("report", "report", run, "--issue", "issue"),
     ]
+
+
+def _named(finding: Mapping[str, Any]) -> str:
+    return f"{finding['title']} ({finding['finding']})" if finding.get("title") else str(finding["finding"])
 
 
 def _brief(text: str) -> str:
@@ -246,7 +250,7 @@ def which_files(shrunk: Mapping[str, Any]) -> str:
     if files is None:
         return ""
     if not files:
-        return "The violation also occurred when the power cuts lost no data at all."
+        return "The violation also occurred when the disk lost nothing, so the server's sudden end is enough."
     names = listed([f"`{printable(pattern)}`" for pattern in files])
     return (
         f"The violation occurred when only {names} could lose unsynced data, and in none of {CONTROL_RUNS} "

@@ -1,7 +1,8 @@
 """The lanes of a report's overview (faults and leaders), and the nodes' notes, as data for its script.
 
 Each kind of fault has a lane, and so has each node. A node's lane shows the role that it claims, even while
-it is cut off and another node has that role. Times are microseconds since the run began.
+it is cut off and another node has that role. A partition is drawn over that.
+Times are microseconds since the run began.
 """
 
 from __future__ import annotations
@@ -34,12 +35,15 @@ def lanes(
     """Return the lanes, each with its name and its spans [begin, end, kind, text]."""
     on: dict[str, list[list[Any]]] = defaultdict(list)
     down: dict[str, list[list[Any]]] = defaultdict(list)
+    cut_off: dict[str, list[list[Any]]] = defaultdict(list)
     for each in verdict["context"]["faults"]:
         end = ended // MICROSECOND if each["ended"] is None else round(each["ended"] * 1e6)
         span = [round(each["began"] * 1e6), end]
         on[each["fault"]].append([*span, "fault", each["effect"]])
         for node in each.get("down", ()):
             down[node].append([*span, "down", each["fault"]])
+        for node, kind, text in _sides(each.get("cut", ()), list(notes)):
+            cut_off[node].append([*span, kind, text])
     for crash in (each.get("evidence") or {} for each in verdict["violations"] if each["kind"] == "CRASH"):
         if isinstance(time := crash.get("time"), int):
             starts = (each.time for each in notes.get(crash["node"], ()) if each.kind == STARTED)
@@ -48,10 +52,26 @@ def lanes(
     return [
         *({"name": name, "spans": row} for name, spans in sorted(on.items()) for row in _rows(spans)),
         *(
-            {"name": node, "spans": [*_outside(_leading(own, leaders, ended), down[node]), *down[node]]}
-            for node, own in notes.items()
+            {
+                "name": node,
+                "spans": [
+                    *_outside(_leading(of_node, leaders, ended), down[node]),
+                    *down[node],
+                    *cut_off[node],
+                ],
+            }
+            for node, of_node in notes.items()
         ),
     ]
+
+
+def _sides(links: Sequence[Sequence[str]], nodes: Sequence[str]) -> Iterator[tuple[str, str, str]]:
+    """Yield each node that a partition hit, whether it still reached a majority, and whom it had lost."""
+    for node in nodes:
+        lost = [peer for peer in nodes if [node, peer] in links or [peer, node] in links]
+        if lost:
+            side = "minority" if 2 * len(lost) >= len(nodes) else "majority"
+            yield node, side, f"cut off from {', '.join(lost)}"
 
 
 def _rows(spans: Sequence[list[Any]]) -> list[list[list[Any]]]:
@@ -104,16 +124,16 @@ def notes_data(notes: Mapping[str, Sequence[NodeNote]], near: int | None) -> dic
     """
     names = list(notes)
     by_kind: dict[str, list[tuple[int, int, NodeNote]]] = defaultdict(list)
-    for number, own in enumerate(notes.values()):
-        for note in own:
+    for number, of_node in enumerate(notes.values()):
+        for note in of_node:
             by_kind[note.kind].append((note.time, number, note))
     chosen: list[tuple[int, int, NodeNote]] = []
     for done, kind in enumerate(sorted(by_kind, key=lambda each: len(by_kind[each]))):
         share = (MAX_NOTES - len(chosen)) // (len(by_kind) - done)
-        own_kind = by_kind[kind]
-        if len(own_kind) > share:
-            own_kind.sort(key=lambda each: abs(each[0] - (near or 0)))
-        chosen += own_kind[:share]
+        of_kind = by_kind[kind]
+        if len(of_kind) > share:
+            of_kind.sort(key=lambda each: abs(each[0] - (near or 0)))
+        chosen += of_kind[:share]
     chosen.sort(key=lambda each: each[:2])
     in_all = sum(map(len, notes.values()))
     return {

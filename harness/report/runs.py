@@ -31,7 +31,7 @@ def render_runs(
     for path, each in zip(paths, runs, strict=True):
         lines.append(f"{verdict_of(each):<{words}}  {path:<{longest}}  {printable(what(each))}".rstrip())
         if each["verdict"] in NOT_PASSED:
-            lines += wrap(shorten(printable(str(each["reason"])), 3 * width), width, "    ", "    ")
+            lines += wrap(shorten(printable(_titled_reason(each)), 3 * width), width, "    ", "    ")
     total = sum(counts.values())
     told = ", ".join(f"{count:,} {word}" for word, count in counts.items() if count)
     shown = f" The newest {len(runs):,} are listed." if 0 < len(runs) < total else ""
@@ -42,6 +42,10 @@ def render_runs(
 def verdict_of(run: Mapping[str, Any]) -> str:
     """Return a run's verdict and the kinds of its violations."""
     return f"{run['verdict']} {run['kinds']}".strip()
+
+
+def _titled_reason(run: Mapping[str, Any]) -> str:
+    return f"{run['heading']}. {run['reason']}" if run.get("heading") else str(run["reason"])
 
 
 def what(run: Mapping[str, Any]) -> str:
@@ -121,7 +125,7 @@ def _test_case(run: Mapping[str, Any]) -> JunitCase:
         group=f"splitbrain.{run['system']}",
         name=f"{what(run) or 'run'}, seed {run['seed']}",
         outcome="failure" if run["verdict"] in NOT_PASSED else "",
-        message=str(run["reason"]),
+        message=_titled_reason(run),
         details=[f"Run {run['path']}.", *run.get("story", "").splitlines()],
         seconds=run["seconds"] or 0,
         kind=verdict_of(run),
@@ -135,7 +139,7 @@ def render_annotations(runs: Sequence[Mapping[str, Any]]) -> str:
 
 def _annotation(run: Mapping[str, Any]) -> str:
     level = "error" if run["verdict"] == "invalid" else "warning"
-    title = _escaped(f"{run['system']}: {verdict_of(run)}", ",:")
+    title = _escaped(f"{run['system']}: {run.get('heading') or verdict_of(run)}", ",:")
     message = "%0A".join(
         map(_escaped, [f"{run['path']}: {run['reason']}", *run.get("story", "").splitlines()])
     )

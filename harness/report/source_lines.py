@@ -16,6 +16,7 @@ from ..simulation.check_case import Assessment
 from .narrative.events import RunEvents, read_events
 from .narrative.messages import seconds
 from .narrative.operations import answering
+from .narrative.operations import name as name_of_operation
 from .narrative.phrases import say_note
 from .narrative.render import render_narrative
 from .stored_story import Handled, Story
@@ -142,7 +143,7 @@ def _cited(events: RunEvents, steps: Sequence[HandledEvent]) -> Iterator[tuple[i
         served = answering(operation) if operation.cited else None
         if served is not None and (answer := served.answer) is not None:
             wanted = _is_reply(answer.destination, answer.body.get("in_reply_to"))
-            text = f"{served.node} answers #{operation.position}: {answer.type}"
+            text = f"{served.node} answers {name_of_operation(operation)}: {answer.type}"
             yield answer.sent, text, _made(steps, served.node, answer.sent, wanted)
     for step in steps:
         if step.raised is not None:

@@ -46,6 +46,8 @@ ANSWER = re.compile(
 MAX_LINES = 30
 """The witness is shortened so that a verdict fits into this many lines."""
 MAX_OTHER_KINDS = 2
+MAX_REMARKS = 3
+UNTESTED = re.compile("[Nn]ot (tested|checked)")
 MAX_LISTED_VIOLATIONS = 20
 LOW_SENSITIVITY_SHARE = 0.5
 """A smaller share of caught bugs limits a valid verdict."""
@@ -104,6 +106,8 @@ def with_witness(
     context: Mapping[str, Any] | None,
     rest: Sequence[Sequence[str]],
     width: int,
+    *,
+    title: str = "",
 ) -> str:
     """Return a headline, a violation's witness and further sections, in `MAX_LINES` if that can be done."""
     from .witness.text import render_witness  # noqa: PLC0415  as above
@@ -112,7 +116,9 @@ def with_witness(
     witness = witness_of(violation, context)
     told = "".join(witness.summary.split()) in "".join("".join(head).split())
     summary = (
-        [] if told else wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
+        []
+        if told
+        else wrap(f"{title or kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
     )
     head = [*head, *summary, *(wrap(witness.where, width, GAP) if witness.where else [])]
     remarked = "".join(
@@ -156,11 +162,21 @@ def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = No
     """Return the verdict's word and its reason."""
     missed = any(not each["held"] for each in verdict.get("requirements", ()))
     word = "MISSED" if missed and verdict["valid"] is True else WORDS.get(verdict.get("valid", ""), "UNKNOWN")
-    reason = str(verdict.get("reason", ""))
+    reason = _crash_and_more(verdict) + str(verdict.get("reason", ""))
     first = FIRST_ANSWER.search(reason) if word == "UNKNOWN" else None
     end = len(reason) if first is None else first.start()
     lines = [*wrap(reason[:end], width, f"{word}  ", GAP), *_answers(reason[end:], width)]
     return coloured(lines, word, colour=colour)
+
+
+def _crash_and_more(verdict: Mapping[str, Any]) -> str:
+    """Name all findings of a run that had a crash and more. Its reason tells only of the first."""
+    kinds = {violation.get("kind") for violation in verdict.get("violations", ())}
+    if "run" not in verdict or "CRASH" not in kinds or len(kinds) == 1:
+        return ""
+    from ..findings.fingerprint import OUTAGES, title_of_run  # noqa: PLC0415  keeps a check fast
+
+    return f"{title_of_run(verdict['violations'])}. " if kinds - {"CRASH", *OUTAGES} else ""
 
 
 def _answers(text: str, width: int) -> Iterator[str]:
@@ -224,9 +240,8 @@ def _other_violations(violations: Sequence[Mapping[str, Any]], width: int) -> li
     for kind in list(kinds)[1 : 1 + MAX_OTHER_KINDS]:
         summary = next(str(each.get("summary")) for each in violations if str(each.get("kind")) == kind)
         lines += wrap(f"Also: {summary}", width, rest=GAP)
-    others = Counter(str(each.get("kind")) for each in violations[1:])
-    which = " of this kind" if len(kinds) == 1 else f" ({_counted(others)})"
-    return [*lines, *wrap(f"--verbose shows {plural(others.total(), 'more violation')}{which}.", width)]
+    which = " of this kind" if len(kinds) == 1 else ""
+    return [*lines, *wrap(f"--verbose shows {plural(len(violations) - 1, 'more violation')}{which}.", width)]
 
 
 def _counted(counts: Mapping[str, int]) -> str:
@@ -314,14 +329,26 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         from .measurements import sensitivity_lines  # noqa: PLC0415 - a plain check starts sooner without it
 
         yield from sensitivity_lines(score, width, details=asked)
-    for remark, count in _remarks(verdict, verbose=verbose).items():
-        yield from wrap(remark + f" ({count:,} times)" * (count > 1), width, "remark: ", GAP)
+    yield from _remarks(verdict, width, verbose=verbose)
 
 
-def _remarks(verdict: Mapping[str, Any], *, verbose: bool) -> Counter[str]:
-    """Count the remarks that are shown. A plain pass has only those that call for something."""
-    hidden = () if verbose or verdict.get("valid") is not True else verdict.get("asides", ())
-    return Counter(str(each) for place, each in enumerate(verdict.get("remarks", ())) if place not in hidden)
+def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
+    """Show the remarks that rank highest (`judging/remarks/ranking.py`), and count the rest.
+
+    A pass never hides what it has not tested. The remarks on a file say how it was read, so all are shown.
+    """
+    asides = () if verbose or verdict.get("valid") == "unknown" else verdict.get("asides", ())
+    counts = Counter(
+        str(text) for place, text in enumerate(verdict.get("remarks", ())) if place not in asides
+    )
+    shown = list(counts)
+    if "run" in verdict and not verbose:
+        untested = [text for text in counts if verdict.get("valid") is True and UNTESTED.search(text)]
+        shown = [text for text in counts if text not in untested][:MAX_REMARKS] + untested
+    for text in shown:
+        yield from wrap(text + f" ({counts[text]:,} times)" * (counts[text] > 1), width, "remark: ", GAP)
+    if hidden := len(counts) - len(shown):
+        yield f"--verbose shows {plural(hidden, 'more remark')}."
 
 
 def _commands(verdict: Mapping[str, Any]) -> Iterator[str]:

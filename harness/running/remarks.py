@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Violation
     from splitbrain.histories import History
 
+    from ..judging.draft import Draft, StoredRun
     from ..spec.record import Outcome
 
 POSITIONS_SHOWN = 3
@@ -74,3 +75,10 @@ def remarks_on_what_is_left(outcome: Outcome) -> Iterator[str]:
     yield from outcome.inspection
     if outcome.left_behind:
         yield " ".join(outcome.left_behind)
+
+
+def judge_endpoints(run: StoredRun, draft: Draft) -> None:
+    """Name the endpoints in a verdict, and warn first of what the run has left behind."""
+    draft.results = [with_endpoints(result, run.history, run.spec.endpoints) for result in draft.results]
+    remarks = remarks_on_what_is_left(run.outcome)
+    draft.warnings += sorted(remarks, key=lambda remark: remark in run.outcome.inspection)

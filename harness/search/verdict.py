@@ -17,6 +17,7 @@ from ..faults.base import not_promised
 from ..faults.targets import split_aim
 from ..plugins import registry
 from ..support.typed_json import to_json
+from ..verdict import kind_in_words
 from .extent import too_few
 
 if TYPE_CHECKING:
@@ -88,7 +89,9 @@ def conclude_search(search: SearchResult, *, may_be_short: bool = False) -> Summ
     With `may_be_short`, fewer than `LEAST_RUNS` runs can pass, and need not reach the milestones. That is
     for campaigns and tests, whose authors choose a length that fits their suite.
     """
-    kinds = ", ".join(dict.fromkeys(kind for run in search.findings for kind in run.kinds))
+    kinds = ", ".join(
+        map(kind_in_words, dict.fromkeys(kind for run in search.findings for kind in run.kinds))
+    )
     runs = "1 run" if search.runs == 1 else f"{search.runs} runs"
     return conclude(
         search,

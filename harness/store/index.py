@@ -59,7 +59,7 @@ CREATE TABLE runs (
     nodes INTEGER,
     clients INTEGER, seed INTEGER, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
     bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT, other_findings TEXT,
-    is_replay INTEGER DEFAULT 0,
+    title TEXT, heading TEXT, is_replay INTEGER DEFAULT 0,
     {", ".join(f"{name} REAL" for name in MEASURED)}
 );
 CREATE INDEX by_start ON runs (started);
@@ -68,7 +68,7 @@ CREATE INDEX by_system ON runs (system, started);
 CREATE INDEX by_seed ON runs (seed);
 CREATE INDEX replays ON runs (system, bugs) WHERE is_replay;
 CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
--- A finding is the ID of a fingerprint, as of release 0.8.0. A change of this text makes indexes anew.
+-- A finding is the ID of a fingerprint, as of release 0.9.0. A change of this text makes indexes anew.
 CREATE INDEX by_finding ON runs (finding) WHERE finding <> '';
 CREATE TABLE faults (
     run INTEGER, fault TEXT, moment TEXT, times INTEGER, PRIMARY KEY (run, fault, moment)

@@ -12,7 +12,7 @@ from msgspec.json import Decoder, encode
 
 from ..compat.runs import is_old_run
 from ..errors import UsageError
-from ..findings.fingerprint import NOTHING, fingerprints
+from ..findings.fingerprint import NOTHING, fingerprints, title_of_run
 from ..support.adversary_actions import FAULTS_OF_ACTION
 
 if TYPE_CHECKING:
@@ -152,6 +152,8 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
         "cause": found.kind,
         "shape": found.shape,
         "sentence": found.sentence,
+        "title": found.title,
+        "heading": title_of_run(violations),
         "other_findings": encode(others).decode(),
         "verdict": word,
         "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),

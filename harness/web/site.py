@@ -23,7 +23,7 @@ from ..errors import UsageError
 from ..findings.catalog import OPEN_STATES, Finding, find, findings, runs_of
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
-from ..report.findings import rate_of, state_of
+from ..report.findings import heading_of, rate_of, state_of
 from ..report.pages import render
 from ..report.run_page import report_page
 from ..report.runs import NOT_PASSED, describe, differences, verdict_of, what
@@ -164,7 +164,7 @@ class Site:
         finding = find(self._found(index), name)
         return self._render(
             "finding.html",
-            finding.id,
+            heading_of(finding),
             layout=self._layout,
             **finding_page_parts(self.store, finding),
             runs=[
@@ -230,6 +230,7 @@ class Site:
             **self._mark(run),
             "path": run["path"],
             "what": what(run),
+            "heading": run["heading"],
             "reason": run["reason"],
             "passed": link("compare", run=[run["path"], passed["path"]]) if passed else "",
             "command": shlex.join(["splitbrain", "replay", f"{self.store}/{run['path']}"])
@@ -329,6 +330,7 @@ def finding_row(finding: Finding) -> dict[str, Any]:
     """Return the template data of a finding's row."""
     return {
         "id": finding.id,
+        "heading": heading_of(finding),
         "link": f"/finding/{quote(finding.id)}",
         "state": state_of(finding),
         "wanting": finding.state in OPEN_STATES,

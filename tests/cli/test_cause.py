@@ -60,7 +60,7 @@ def test_a_replay_file_is_explained_with_its_story_and_its_lines(splitbrain):
     ended = splitbrain("explain", LOST_WRITE, json_output=False)
     assert ended.code == 1
     assert "n1 has lost 1 record" in ended.out
-    assert re.search(r"n1 answers #0: write_ok\n +\w+\.\w+.*, \S+\.py:\d+", ended.out)
+    assert re.search(r"n1 answers process \d \(position 0\): write_ok\n +\w+\.\w+.*, \S+\.py:\d+", ended.out)
     assert "Where to look" not in ended.out
     assert "Where to look" in splitbrain("explain", LOST_WRITE, "--lines", json_output=False).out
 

@@ -53,7 +53,7 @@ def test_the_shrunk_run_fails_because_of_the_line_that_the_page_names(python):
     assert len(json.loads(SHRUNK.read_text())["case"]["operations"]) <= 8
     failed = python("-m", "splitbrain", "replay", SHRUNK, "--allow", EXAMPLES, "--narrative")
     assert failed.returncode == 1
-    assert "#6 c0 is told null by n1" in failed.stdout
+    assert "process 0 (position 6) is told null by n1" in failed.stdout
     assert "append_entries (term" in failed.stdout
     assert "@bytes" not in failed.stdout
     assert python("-c", REPEAT_ONCE, SHRUNK, fixed=True).stdout == "True\n"

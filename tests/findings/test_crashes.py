@@ -130,7 +130,7 @@ def test_a_signature_extends_the_old_id_and_keeps_runs_without_faults_apart():
 
     old, stale = finding(), finding(shape="get")
     shrunk, without_faults = finding(shape="get", needs=["kill"]), finding(shape="get", needs=[])
-    assert len({old, stale, shrunk, without_faults, finding(shape="cas applied")}) == 5
+    assert len({old, stale, shrunk, without_faults, finding(shape="list")}) == 5
     assert broader_ids(shrunk) == [stale, old]
     assert broader_ids(without_faults) == broader_ids(stale) == [old]
 
@@ -204,3 +204,17 @@ def test_an_abort_is_named_by_the_servers_own_last_sentence(said, ours):
 def test_a_segmentation_fault_is_not_named_by_what_was_logged_before():
     cause = cause_of("signal 11 (SIGSEGV)", "\n".join(excerpt(f"ERROR a client has gone{OURS}")))
     assert cause.title == "signal 11 (SIGSEGV) in load_identity"
+
+
+@pytest.mark.parametrize(
+    ("innermost", "frames"),
+    [("onFatalSignal", ("append", "serve")), ("compare", ("compare", "append", "serve"))],
+    ids=["a-handler", "a-callback"],
+)
+def test_the_frames_of_a_signal_handler_are_left_out(innermost, frames):
+    libc = "/lib/libc.so.6("
+    stack = [f"./db({innermost}", libc, "./db(append", "./db(serve", libc]
+    log = "\n".join(
+        ["db: a.c:1: append: Assertion `0' failed.", *(f"{frame}+0x1a)[0x7f]" for frame in stack)]
+    )
+    assert cause_of("signal 6 (SIGABRT)", log).frames == frames

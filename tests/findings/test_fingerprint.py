@@ -52,11 +52,11 @@ def test_names_values_and_the_functions_of_a_workload_make_no_difference():
     assert fingerprint("kv", [other]).id == fingerprint("kv", [STALE_READ]).id
 
 
-def test_systems_and_why_calls_come_before_others_make_a_difference():
+def test_the_system_makes_a_difference_but_not_the_edges_of_the_proof():
     other = deepcopy(STALE_READ)
     other["evidence"]["circle"][0]["why"] = "reads"
     assert fingerprint("raft", [STALE_READ]).id != fingerprint("kv", [STALE_READ]).id
-    assert fingerprint("kv", [other]).id != fingerprint("kv", [STALE_READ]).id
+    assert fingerprint("kv", [other]).id == fingerprint("kv", [STALE_READ]).id
 
 
 def test_an_effect_that_happened_twice_is_told_from_one_that_was_lost():

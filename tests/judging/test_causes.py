@@ -13,7 +13,7 @@ from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.findings import catalog
 from splitbrain.findings.fingerprint import fingerprints
 from splitbrain.histories import build_history
-from splitbrain.judging.remarks.disk_faults import last_strike
+from splitbrain.judging.remarks.disk_faults import last_strike, remarks_on_strikes
 from splitbrain.judging.signatures import first_in_time
 from splitbrain.main import main
 from splitbrain.shrink.files import harmful_files
@@ -46,7 +46,7 @@ def test_every_file_that_lost_data_before_a_violation_is_listed_and_none_is_blam
 
 def test_once_a_trial_has_found_the_file_only_its_loss_is_told():
     (told,) = last_strike(CUTS, [violation("LIN", 5, files=["FORMAT"])], build_history([]))["lost"]
-    assert told.startswith("On n1, in first, `FORMAT` lost 9 bytes and was left empty")
+    assert told.startswith("On n1, in the power-cut at about 0.0 s, `FORMAT` lost 9 bytes and was left empty")
 
 
 @given(st.permutations("abcdefg"))
@@ -64,6 +64,7 @@ def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
         violation("LIN", 5, "read"),
         violation("LIN", 6, "read list"),
         violation("LIN", 7, "cas applied"),
+        violation("LIN", 7, "list"),
     ]
     checks = [
         CheckResult("", valid=False, method="", reason="", violations=found)
@@ -71,7 +72,7 @@ def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
     ]
     ordered = [found.to_json() for check in first_in_time(checks) for found in check.violations]
     findings = [(finding.kind, finding.shape) for finding in fingerprints("db", ordered)]
-    assert findings == [("LIN", "read"), ("LIN", "cas applied"), ("CRASH", "")]
+    assert findings == [("LIN", "read"), ("LIN", "list"), ("CRASH", "")]
 
 
 @pytest.mark.slow
@@ -89,3 +90,8 @@ def test_the_store_lists_a_run_under_each_of_its_findings(tmp_path):
         ("STALE", 1, 1),
         ("TWICE", 1, 1),
     ]
+
+
+def test_a_chase_is_no_disk_fault():
+    chase = FaultRecord("chase-1", "partition", nodes=("n1",), began=1, series="chase")
+    assert remarks_on_strikes([chase], (), [violation("LIN", 5)], build_history([])) == []

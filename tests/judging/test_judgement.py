@@ -42,8 +42,8 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
     assert passed.valid is True
     assert passed.remarks == [
         (
-            "Some kinds of operation were not tested under every fault: no write was tried during kill-5. "
-            "To test them, raise --rate and --concurrency."
+            "Some kinds of operation were not tested under every fault: no write was tried during the kill "
+            "at 5.0 s. To test them, raise --rate and --concurrency."
         )
     ]
 

@@ -12,7 +12,7 @@ from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.report.tested import exposure_in_words, not_tested_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.promise import NodeNote
-from splitbrain.systems.system import NotePattern
+from splitbrain.systems.system import Leader, NotePattern
 
 from .stories import Store, asked, ending, facts, fault, node, ns
 
@@ -130,3 +130,17 @@ def test_loss_and_delay_are_not_tested_until_the_system_has_had_to_recover_from_
         is_safety_only=is_safety_only,
     )
     assert coverage_of_faults(story, ())["not_tested"]["faults"] == weather
+
+
+@pytest.mark.parametrize(("writer", "kind"), [("n2", LOST), ("n1", MISSING)])
+def test_what_a_leader_lacks_is_lost_if_its_followers_refuse(writer, kind, monkeypatch):
+    monkeypatch.setattr(Store, "leaders", {"leader": Leader("elected")})
+    story = facts(
+        asked(writer, 7, 8, functions="add"),
+        asked("n2", 9, 10, functions="final-read"),
+        asked("n1 n3", 9, 10, "fail", functions="final-read"),
+    )
+    lost = CheckResult(
+        "set", valid=False, method="", reason="", violations=[Violation(LOST, "7", {"lost": [7]})]
+    )
+    assert unless_one_node_was_read(story, lost).violations[0].kind == kind

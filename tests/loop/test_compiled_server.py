@@ -106,7 +106,7 @@ def test_nights_say_new_still_failing_and_not_seen_and_a_commit_closes_the_findi
     repository.type("ci", "github", write_server(repository.folder, REGRESSION), *options)
     service.commit()
     first = service.run("schedule")
-    findings = re.findall(r"^(shelf-\S+)  new$", first.log, re.MULTILINE)
+    findings = re.findall(r"^ +(shelf-\S+)  new$", first.log, re.MULTILINE)
     assert (first.is_green, bool(findings), "This plan causes the violation" in first.log) == (
         False,
         True,

@@ -279,7 +279,7 @@ def test_a_large_diagram_opens_on_the_messages_of_the_first_violation(report):
     assert box["height"] <= 2 * report.viewport_size["height"]
     marked = " ".join(close_up.locator("text.strong.bad").all_text_contents())
     positions = re.findall(r"position (\d+)", report.locator("header .paragraph").first.inner_text())
-    assert {*positions} <= {*re.findall(r"#(\d+)", marked)}
+    assert {*positions} <= {*re.findall(r"position (\d+)", marked)}
     assert close_up.locator(".cited").count() == report.locator(".violation .operation").count()
     assert not report.locator(".diagram svg").is_visible()
 
@@ -313,8 +313,8 @@ def test_the_labels_of_short_faults_are_whole_without_hovering(visit, tmp_path):
 
 def test_arrows_have_a_legend_and_labels_are_whole(report):
     assert report.locator(".violation .legend li:has(.edge)").all_inner_texts() == [
-        "must come before",
-        "must come before, yet began later",
+        "came before",
+        "began later, yet its result fits only before",
     ]
     labels = report.locator(".close-up text").all_text_contents()
     assert "to or from a client" in labels

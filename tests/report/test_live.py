@@ -31,11 +31,11 @@ def test_a_terminal_is_drawn_at_most_five_times_a_second():
     assert 45 <= stream.getvalue().count("\r") <= 52
 
 
-def test_elsewhere_a_plain_line_is_written_every_five_seconds():
+def test_elsewhere_a_plain_line_is_written_once_a_minute():
     stream = io.StringIO()
-    run(stream, until=11.0)
+    run(stream, until=70.0, step=0.5)
     lines = stream.getvalue().split("\n")
-    assert [line.split("/")[0].strip() for line in lines[:-1]] == ["5.0", "10.0", "11.0"]
+    assert [line[:5].strip() for line in lines[:-1]] == ["5.0", "65.0", "70.0"]
     assert "\r" not in stream.getvalue()
     assert "\x1b" not in stream.getvalue()
 
@@ -100,3 +100,11 @@ def test_a_run_without_updates_writes_nothing():
 def test_one_rerun_is_counted_in_the_singular(capsys):
     Progress().futures(1, 0.0)
     assert "1 rerun in 0 s" in capsys.readouterr().err
+
+
+def test_a_log_gets_a_line_when_the_state_changes():
+    stream = io.StringIO()
+    line = LiveLine(stream)
+    for second in range(40):
+        line.say(str(second), second, state=second >= 22)
+    assert stream.getvalue().split() == ["5", "22"]

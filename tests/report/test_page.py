@@ -97,10 +97,7 @@ def test_without_scripts_the_page_still_says_why(stale):
     assert (
         "x=1 was overwritten by write 2 (process 1, position 2) before process 2 began to read" in page.text
     )
-    assert (
-        "read 1 must come before write 2 : read 1 found what write 1 left, which write 2 replaced"
-        in page.text
-    )
+    assert "read 1 found what write 1 left, which write 2 replaced" in page.text
     assert page.tags.count("svg") == 1
     assert page.tags.count("tr") == 8  # the witness and the prefix, each with a heading and three operations
     assert "needs JavaScript" in page.text
@@ -247,14 +244,12 @@ def test_a_page_without_a_violation_offers_no_way_to_one():
     assert "decided by no method" in seen(text).text
 
 
-def test_arrows_that_go_both_ways_between_two_operations_have_their_numbers_apart():
+def test_arrows_that_go_both_ways_between_two_operations_turn_at_different_places():
     lines = [line for each in range(3, 6) for line in _calls(("write", each), key="x")]
     lines = [{**line, "process": n // 2 + 9} for n, line in enumerate(lines)]
     lines += [
         {**line, "process": line["process"] + 20} for line in _calls(("write", 1), ("write", 2), key="x")
     ]
     lines += [{**line, "process": 0} for line in _calls(("read", 1), key="x")]
-    badges = re.findall(r'<text x="([\d.]+)" y="([\d.]+)" class="edge-number"', _page(lines)[1])
-    places = [(float(x), float(y)) for x, y in badges]
-    assert len(places) == 2
-    assert max(abs(one - other) for one, other in zip(*places, strict=True)) > 17
+    down, up = map(float, re.findall(r'd="M(?:[\d.]+ [\d.]+ H)?([\d.]+)[\d. ]* V[\d.]+ H', _page(lines)[1]))
+    assert abs(down - up) > 17

@@ -14,7 +14,8 @@ from splitbrain.report.verdict import render_verdict
 from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
-INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
+INVALID  Crash (last); answers that fit no order. Key "x" is not linearizable: read 1 (process 2,
+  position 10) is stale.
   n1 answered `read 1` at 2.100 s, during partition (n1 cut off from n2) since 0.500 s.
 
      time  node  process  position
@@ -32,7 +33,7 @@ INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
 
 Also: n1 and n3 were both elected leader of term 4.
 Also: The process of n2 ended by itself (exit status 1).
---verbose shows 2 more violations (1 ES, 1 CRASH).
+--verbose shows 2 more violations.
 Checked 12,345 operations, under 2 faults (1 partition, 1 kill).
 remark: torn last line dropped
 
@@ -122,7 +123,7 @@ def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_r
 
 def test_a_violation_with_a_short_argument_is_shown_before_one_that_took_a_search(invalid):
     invalid["violations"][0]["evidence"]["cut"] = {"stuck": 10}
-    assert render_verdict(invalid, width=100, colour=False).startswith("INVALID  n1 and n3 were both elected")
+    assert "n1 and n3 were both elected" in render_verdict(invalid, width=100, colour=False).splitlines()[0]
 
 
 def test_evidence_of_a_kind_nobody_knows_is_shown_as_it_is():
@@ -244,3 +245,13 @@ def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose
     told = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).to_json(), verbose=verbose)
     assert told.count("Look here.") == told.count("Look here. (2 times)") == 1
     assert ("By the way." in told) is is_shown
+
+
+def test_a_run_shows_three_remarks_and_a_pass_all_that_it_has_not_tested():
+    verdict = {"valid": True, "run": "r", "remarks": [*"ABCDE", "Not tested: F."]}
+    lines = [line.strip() for line in render_verdict(verdict).splitlines() if "remark" in line]
+    assert lines == [
+        *(f"remark: {text}" for text in (*"ABC", "Not tested: F.")),
+        "--verbose shows 2 more remarks.",
+    ]
+    assert render_verdict(verdict, verbose=True).count("remark: ") == 6

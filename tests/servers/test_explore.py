@@ -10,6 +10,7 @@ from msgspec import structs
 from splitbrain.campaign.plan import read_plan
 from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
+from splitbrain.judging.elections import ADVICE, two_leaders_in
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
@@ -214,6 +215,15 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
     verdict = verdict_of(space, Progress([case_run(*each) for each in outcomes]), 0)
     assert verdict["valid"] == valid
     assert said in verdict["reason"]
+
+
+def test_a_search_repeats_the_remark_of_a_run_with_two_leaders():
+    space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill",)))
+    (case,) = cases(space, 1)
+    remark = two_leaders_in(["Something else.", f"n1 and n2 were both leader in term 7. {ADVICE}"])
+    result = RunResult(system="toy", started="", seed=case.seed, verdict="valid")
+    run = CaseRun(case, case.plan(space), result, 1.0, two_leaders=remark)
+    assert "both leader in term 7" in verdict_of(space, Progress([run]), 0)["remarks"][0]
 
 
 def test_a_campaign_generates_plans_unless_a_test_has_faults_a_plan_or_bounds(tmp_path):

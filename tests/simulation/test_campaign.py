@@ -61,7 +61,7 @@ def test_it_ends_at_the_first_violation(broken):
     assert campaign.runs == found.seed + 1 < 300
     assert found.kinds == ("LIN",)
     runs = "1 run" if campaign.runs == 1 else f"{campaign.runs} runs"
-    assert judge(campaign) == (False, f"1 of {runs} violated a property: LIN.")
+    assert judge(campaign) == (False, f"1 of {runs} violated a property: LIN (not linearizable).")
 
 
 @pytest.mark.slow
@@ -105,7 +105,10 @@ def test_a_run_that_broke_several_promises_counts_under_each(broken):
     assert {kind: row["runs"] for kind, row in rows.items()} == {"LIN": 1, "CRASH": 2}
     assert rows["LIN"]["summary"] == "a stale read"
     assert rows["CRASH"]["summary"] == "n1 ended"
-    assert judge(campaign) == (False, "2 of 9 runs violated a property: LIN, CRASH.")
+    assert judge(campaign) == (
+        False,
+        "2 of 9 runs violated a property: LIN (not linearizable), CRASH (a node exited unexpectedly).",
+    )
 
 
 def test_runs_that_decided_nothing_are_named(kv):

@@ -15,19 +15,21 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MANY_ERRORS, MANY_SHARE = 20, 0.05
+RARE_ERRORS = 2
 MAX_ERROR_CHARACTERS = 160
 
 
 def many_errors(history: History) -> list[str]:
-    """Return a remark with the commonest errors, if there were many."""
+    """Return a remark on many errors: the commonest, and the rarest, which more often point to a bug."""
     if len(history.errors) < MANY_ERRORS:
         return []
     failed = [op for op in history if op.error is not None and not was_served(op.status, op.error)]
     if len(failed) < max(MANY_ERRORS, MANY_SHARE * len(history)) or len(failed) == len(history):
         return []
+    commonest, *rarer = commonest_errors((op.error for op in failed), limit=None)
     kinds = "; ".join(
         f"{count:,} time{'s' * (count > 1)} {_short(error)}"
-        for error, count in commonest_errors(op.error for op in failed)
+        for error, count in (commonest, *rarer[-RARE_ERRORS:])
     )
     remark = f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."
     # Faults cause errors. Only if most operations end so is there something to look into.

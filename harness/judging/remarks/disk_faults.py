@@ -104,7 +104,7 @@ def remarks_on_strikes(
     history: History,
 ) -> list[str]:
     """Return sentences on the crash points of a run, and on the strikes before its first violation."""
-    strikes = [each for each in records if each.began is not None and (each.series or point_of(each))]
+    strikes = [each for each in records if each.began is not None and _is_at_the_disk(each, points)]
     if not strikes:
         return []
     times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
@@ -124,6 +124,12 @@ def remarks_on_strikes(
             f"These disk faults came before the violation, and any may have caused it: {'; '.join(named)}."
         )
     return remarks
+
+
+def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
+    """A series of strikes may also be a chase, which cuts off, pauses or kills one leader after another."""
+    actions = {seen["action"] for seen in record.evidence}
+    return bool(point_of(record) or (points and record.series and "PowerCut" in actions))
 
 
 def faults_before(

@@ -15,11 +15,16 @@ if TYPE_CHECKING:
 
 
 def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
-    """Call elements missing on a node, and not lost, if only one of several nodes answered a final read."""
+    """Call elements missing on a node, and not lost, if only one of several nodes answered a final read.
+
+    Where only the leader serves, its answer is that of the system, so what it lacks is lost.
+    """
     read = {attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"}
     if len(read) != 1 or len(facts.system.served_by(facts.members)) == 1:
         return result
     (node,), reason, violations = read, result.reason, []
+    if _is_only_server(facts, node):
+        return result
     for violation in result.violations:
         if violation.kind != LOST or not (elements := violation.evidence.get("lost")):
             violations.append(violation)
@@ -31,3 +36,11 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
         violations.append(replace(violation, kind=MISSING, summary=summary))
         reason = reason.replace(violation.summary, summary)
     return replace(result, reason=reason, violations=violations) if violations else result
+
+
+def _is_only_server(facts: Facts, node: str) -> bool:
+    """Return whether a system has leaders, this node took its last write, and others refuse to be read."""
+    adds = [attempt for attempt in facts.attempts.by_function["add"] if attempt.status == "ok"]
+    elsewhere = [attempt for attempt in facts.attempts.by_function["final-read"] if attempt.node != node]
+    is_refused = any(attempt.status == "fail" or attempt.is_prompt for attempt in elsewhere)
+    return bool(facts.system.leaders and adds) and adds[-1].node == node and is_refused

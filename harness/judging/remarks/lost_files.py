@@ -7,6 +7,7 @@ import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
 
 from ...agent.disk.crash_points import without_numbers
 
@@ -87,14 +88,18 @@ def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[
     Files that a violation's errors or logs mention come first, then those of which nothing is left, then rare
     ones. That is no claim about the cause.
     """
-    said = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
+    complaints = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
     groups: dict[str, list[LostFile]] = {}
     for loss in losses:
         groups.setdefault(loss.pattern, []).append(loss)
 
     def interest(pattern: str) -> tuple[bool, bool, int]:
-        own = groups[pattern]
-        return any(loss.is_named_in(said) for loss in own), any(loss.is_whole for loss in own), -len(own)
+        of_pattern = groups[pattern]
+        return (
+            any(loss.is_named_in(complaints) for loss in of_pattern),
+            any(loss.is_whole for loss in of_pattern),
+            -len(of_pattern),
+        )
 
     return {pattern: groups[pattern] for pattern in sorted(groups, key=interest, reverse=True)}
 
@@ -104,7 +109,8 @@ def losses_in_words(groups: Mapping[str, Sequence[LostFile]]) -> list[str]:
     sentences = []
     for pattern, losses in list(groups.items())[:MAX_DESCRIBED]:
         last = losses[-1]
-        sentence = f"On {last.node}, in {last.fault.id}, {last.in_words()}. {last.on_ext4()}."
+        cut = f"the {last.fault.fault} at about {(last.fault.began or 0) / SECOND:.1f} s"
+        sentence = f"On {last.node}, in {cut}, {last.in_words()}. {last.on_ext4()}."
         if len(losses) > 1:
             sentence += f" That was the last of {len(losses):,} losses in `{pattern}`."
         sentences.append(sentence)

@@ -205,7 +205,7 @@ def missing_beyond_chance(
     return [f for f, tries in tried.items() if not counts[f] and not may_be_chance(tries)]
 
 
-def commonest_errors(errors: Iterable[Any]) -> list[tuple[str, int]]:
+def commonest_errors(errors: Iterable[Any], limit: int | None = ERRORS_SHOWN) -> list[tuple[str, int]]:
     """Return an example and the count of the commonest kinds of error. Addresses and the like don't count."""
     texts = Counter(str(error).removesuffix(".") for error in errors if error is not None)
     examples: dict[str, str] = {}
@@ -213,4 +213,4 @@ def commonest_errors(errors: Iterable[Any]) -> list[tuple[str, int]]:
     for text, count in texts.most_common():
         examples.setdefault(kind_of(text), text)
         kinds[kind_of(text)] += count
-    return [(examples[kind], count) for kind, count in kinds.most_common(ERRORS_SHOWN)]
+    return [(examples[kind], count) for kind, count in kinds.most_common(limit)]

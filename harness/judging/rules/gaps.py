@@ -18,11 +18,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
 
 from ...verdict import BY_CHANCE, Aside, Gate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
 
 WHOLE_RUN = "the whole run"
 GAPS_SHOWN = 3
@@ -48,7 +51,7 @@ def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
     return Gate(gate.gate, held=True, observed={**gate.observed, BY_CHANCE: gaps})
 
 
-def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
+def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -> list[str]:
     """Name the first gaps of a run, and count the others. If each is of one short fault, that is an aside."""
     gaps = [
         (check, span, kinds)
@@ -59,7 +62,14 @@ def remarks_on_gaps(gates: Sequence[Gate]) -> list[str]:
     ]
     if not gaps:
         return []
-    told = [CLAUSES[check].format(kinds=listed(kinds, "or"), span=span) for check, span, kinds in gaps]
+    kind_of = {fault.id: fault.fault for fault in faults}
+    # A gap under every kill says the same of each one.
+    gaps = [gap for gap in gaps if (gap[0], f"any {kind_of.get(gap[1])}", gap[2]) not in gaps]
+    names = {fault.id: f"the {fault.fault} at {(fault.began or 0) / SECOND:.1f} s" for fault in faults}
+    told = [
+        CLAUSES[check].format(kinds=listed(kinds, "or"), span=names.get(span, span))
+        for check, span, kinds in gaps
+    ]
     if others := len(told[GAPS_SHOWN:]):
         told[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
     remark = (

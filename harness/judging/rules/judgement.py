@@ -89,7 +89,7 @@ def judge_facts(
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
     if holds and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
-        remarks += remarks_on_gaps(gates)
+        remarks += remarks_on_gaps(gates, facts.faults)
     return Judgement(checks, gates, remarks, facts)
 
 

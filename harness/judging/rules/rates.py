@@ -413,7 +413,7 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
     )
     if len(failed := {attempt.kind for attempt in rise.failures}) == 1 and len(kinds) > 1:
         counts += f" (only {min(failed)} operations)"
-    usual = f"Before the faults, {before.failed:,} of {before.total:,} did."
+    usual = f"Before the faults, {before.failed:,} of {before.total:,} operations failed."
     if span.faults:
         return (
             f"The system was not available, as it claims to be, during {listed(span.faults)}: {counts}, "

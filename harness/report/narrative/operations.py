@@ -39,7 +39,7 @@ def operation_sentences(events: RunEvents) -> list[Sentence]:
         if each.cited and served is not None and served.answer is not None:
             answer = served.answer
             fields = {key: value for key, value in answer.body.items() if key not in HIDDEN_FIELDS}
-            text = f"{served.node} answers #{each.position}: {answer.type}{say_fields(fields)}"
+            text = f"{served.node} answers {name(each)}: {answer.type}{say_fields(fields)}"
             sentences.append(Sentence(answer.sent, rank, text, {}, answer.order, each.position, "answer"))
         if each.end is not None:
             order = served.answer.ended_order + 0.5 if served and served.answer else LAST_ORDER
@@ -59,7 +59,12 @@ def whole(operation: ToldOperation) -> str:
 
 def name(operation: ToldOperation) -> str:
     """Return the name of an operation in a story."""
-    return f"#{operation.position} {operation.client}"
+    return f"{client_in_words(operation.client)} (position {operation.position})"
+
+
+def client_in_words(address: str) -> str:
+    """Name the client with the address `c3` as verdicts do: "process 3"."""
+    return f"process {address.removeprefix('c')}"
 
 
 def asked(operation: ToldOperation) -> str:

@@ -237,7 +237,7 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
     if len(violations) > MAX_VIOLATIONS:
         lines.append(f"  and {plural(len(violations) - MAX_VIOLATIONS, 'more violation')}")
     if any(each.cited for each in events.operations):
-        lines += wrap(f"#N names the operation at position N. {POSITIONS}", width)
+        lines += wrap(POSITIONS, width)
     return lines
 
 

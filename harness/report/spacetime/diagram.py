@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 from ..narrative.events import RunEvents, read_events
+from ..narrative.operations import client_in_words
 from ..svg import MIN_SCALE, SMALL_FONT_PIXELS, element, group, line, picture, rect, text
 from ..text import plural, wrap
 from .marks import (
@@ -180,7 +181,8 @@ def _axis(sheet: Sheet, width: float) -> list[str]:
 def _heads(sheet: Sheet, top: float) -> list[str]:
     """Name the columns, on top and again all along a tall diagram."""
     parts = []
-    for name, x in sheet.columns.items():
+    for column, x in sheet.columns.items():
+        name = column if column in sheet.nodes else client_in_words(column)
         wide = max(34.0, SMALL_FONT_PIXELS * len(name) + 16)
         box = rect(x - wide / 2, top + 4, wide, 20, "head", rx=4 if name in sheet.nodes else 10)
         parts.append(group([box, text(name, x, top + 18, "strong", text_anchor="middle")]))

@@ -106,9 +106,11 @@ function drawShape(pen, shape, left, top, radius) {
   pen.fill();
 }
 function drawRates(pen, x, width) {
-  const most = Math.max(1, ...bins.map(([ok, fail, info]) => ok + fail + info));
-  const y = (operations) => rateTop + RATE_HEIGHT * (1 - operations / most);
-  drawScale(pen, width, "per second", rateTop + 14 + RATE_HEIGHT / 2, [[0, "0"], [most, perSecond(most)]], y);
+  // A burst, such as the final reads, is cut off at the top. Otherwise the rest of the run would be a flat strip.
+  const totals = bins.map(([ok, fail, info]) => ok + fail + info).filter(Boolean).sort((a, b) => a - b);
+  const highest = totals.at(-1) ?? 1, most = Math.min(highest, Math.ceil(1.5 * (totals[Math.floor(0.9 * totals.length)] ?? 1)));
+  const y = (operations) => rateTop + RATE_HEIGHT * (1 - Math.min(1, operations / most));
+  drawScale(pen, width, "per second", rateTop + 14 + RATE_HEIGHT / 2, [[0, "0"], [most, perSecond(most) + (most < highest ? "+" : "")]], y);
   bins.forEach((bin, at) => {
     let below = 0;
     bin.forEach((operations, outcome) => {
@@ -178,24 +180,40 @@ function fitting(pen, text, pixels) {
   }
   return "";
 }
+// A node's side of a partition is drawn over its role, and labelled only where the lane is otherwise empty.
+const isSide = (kind) => kind === "minority" || kind === "majority";
+function uncovered([begin, end, ...rest], lane) {
+  for (const [first, last, kind] of lane.spans) {
+    if (isSide(kind) || last <= begin || end <= first) { continue; }
+    if (first - begin > end - last) { end = first; } else { begin = last; }
+  }
+  return begin < end ? [[begin, end, ...rest]] : [];
+}
+function drawSide(pen, side, left, top, wide) {
+  pen.fillStyle = pen.strokeStyle = colours.fault; pen.lineWidth = 1.5;
+  pen.globalAlpha = side === "minority" ? 0.4 : 0.12;
+  pen.fillRect(left, top + 1, wide, LANE_HEIGHT - 2);
+  pen.globalAlpha = 1;
+  if (side === "minority") { pen.strokeRect(left, top + 1.5, wide, LANE_HEIGHT - 3); }
+}
 // Gives each lane its top and its labels. A label stands in its bar, or else after it. Failing that, a fault's
 // label goes into a row below the lane, and starts where its bar does.
 function layOutLanes(pen, x, width) {
   let top = lanesTop;
   for (const lane of run.lanes) {
-    const spans = [...lane.spans].sort((one, other) => one[0] - other[0]), rows = [], edge = width - MARGIN;
+    const spans = lane.spans.flatMap((span) => isSide(span[2]) ? uncovered(span, lane) : [span]).sort((one, other) => one[0] - other[0]), rows = [], edge = width - MARGIN;
     let free = GUTTER; // the labels in the lane end here so far
     lane.top = top;
     lane.labels = [];
     spans.forEach(([begin, end, kind, whole], number) => {
       const left = Math.max(GUTTER, x(begin)), right = Math.min(edge, x(end)), wide = pen.measureText(whole).width;
       const next = number + 1 < spans.length ? x(spans[number + 1][0]) : edge;
-      const inside = wide <= right - left - 9, after = !inside && right + wide + 8 <= next;
+      const inside = wide <= right - left - 9, after = !inside && !isSide(kind) && right + wide + 8 <= next;
       if (inside || after || kind !== "fault") {
         const text = after ? whole : fitting(pen, whole, right - left - 9), start = (after ? right : left) + 4;
         if (!text || start < free) { return; }
         free = start + pen.measureText(text).width + 4;
-        lane.labels.push({ text, start, row: 0, ink: after || kind === "down" ? "ink" : "ground" });
+        lane.labels.push({ text, start, row: 0, ink: after || kind === "down" || isSide(kind) ? "ink" : "ground" });
         return;
       }
       const start = Math.max(GUTTER, Math.min(left, edge - wide));
@@ -222,6 +240,7 @@ function drawLanes(pen, x, width) {
     pen.beginPath(); pen.moveTo(GUTTER, top + LANE_HEIGHT - 0.5); pen.lineTo(width, top + LANE_HEIGHT - 0.5); pen.stroke();
     for (const [begin, end, kind] of spans) {
       const left = x(begin), wide = Math.max(2, x(end) - left);
+      if (isSide(kind)) { drawSide(pen, kind, left, top, wide); continue; }
       pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel" }[kind]];
       pen.fillRect(left, top + 1, Math.max(1.5, wide - 1), LANE_HEIGHT - 2);
       if (kind === "down") {
@@ -253,7 +272,7 @@ watchers.push((moment) => {
   const bin = bins && bins[Math.floor(squeezed(moment) / bins.size)];
   // A short span has no room for its label, so it is told whole here.
   const spans = run.lanes.flatMap((lane) => lane.spans
-    .filter(([begin, end]) => begin <= moment && moment <= end).map((span) => lane.name + ": " + span[3] + ". "));
+    .filter(([begin, end, kind]) => !isSide(kind) && begin <= moment && moment <= end).map((span) => lane.name + ": " + span[3] + ". "));
   reading.textContent = (bin ? "At " + seconds(moment) + ": " + perSecond(bin[0]) + " ok per second, " + perSecond(bin[1]) + " fail, " + perSecond(bin[2]) + " info. " : "")
     + spans.join("") + "Drag across the chart to see that time in the history below.";
   const next = first(noted.time.length, (each) => noted.time[each] > moment);

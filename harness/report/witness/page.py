@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import LAST
 
+from ...findings.fingerprint import title_of_run
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text
 from ..pages import for_script, render
@@ -78,6 +79,7 @@ def common_parts(
     first = sections[0]["witness"] if sections else None
     return {
         "title": f"{word.capitalize()}: {source}",
+        "heading": printable(title_of_run(verdict.get("violations", ()))) if "run" in verdict else "",
         "word": word,
         "source": source,
         "paragraph": first.summary if first else printable(paragraph(verdict, with_proof=False)),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..svg import MONOSPACE_PIXELS, arrow, badge, element, figure, group, rect, text
+from ..svg import MONOSPACE_PIXELS, arrow, element, figure, group, rect, text
 from ..text import clock
 from .text import columns_of
 
@@ -104,7 +104,7 @@ def _arrows(cycle: Mapping[int, Edge], bars: Mapping[int | None, _Bar], name: st
     for number, edge in cycle.items():
         source, target = bars[edge.source], bars[edge.target]
         if source.top < target.top:
-            corner, kind = source.left + BADGE_RADIUS + 2, "along"
+            corner, kind = source.left + EVENT_GAP / 2, "along"
             path = f"M{corner:.1f} {source.top + BAR_HEIGHT:.1f} V{target.middle:.1f} H{target.left:.1f}"
         else:
             passed = [each.end for each in bars.values() if target.top <= each.top <= source.top]
@@ -112,5 +112,4 @@ def _arrows(cycle: Mapping[int, Edge], bars: Mapping[int | None, _Bar], name: st
             path = (
                 f"M{source.end:.1f} {source.middle:.1f} H{corner:.1f} V{target.middle:.1f} H{target.end:.1f}"
             )
-        parts = [arrow(path, name, f"edge {kind}"), badge(str(number), corner, target.middle)]
-        yield group(parts, title=edge.text)
+        yield group([arrow(path, name, f"edge {kind}")], title=edge.text)

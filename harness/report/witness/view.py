@@ -6,6 +6,7 @@ the only module of the reports that reads them. All texts in the view are safe t
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.isolation import levels
@@ -24,6 +25,8 @@ MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
 """The last answer of a system may come this long before the fault that stops it."""
 NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations", "key", "holds")
+UNUSUAL_VALUE = re.compile(r"\w{8}|-\d|\\|''")
+"""A long or negative number, and a long, escaped or empty text."""
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 
@@ -229,7 +232,8 @@ def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str,
     """Return the violations with the one that is easiest to follow first.
 
     Of several kinds, those that only a search could show come last. Of the cycles that show one anomaly, by
-    sessions and by real time, the shortest comes first.
+    sessions and by real time, the shortest comes first. Of the keys of a run that missed a write, that with
+    ordinary values and the fewest operations does. A real server's stay in the order of time.
     """
 
     def searched(violation: Mapping[str, Any]) -> bool:
@@ -247,7 +251,21 @@ def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str,
         alike = [each for each in ordered if anomaly(each) == anomaly(ordered[0])]
         shortest = min(alike, key=lambda each: len(each["evidence"].get("circle", ())))
         ordered.sort(key=lambda each: each is not shortest)
+    elif ordered and _missed_a_write(ordered[0]):
+        simplest = min(filter(_missed_a_write, ordered), key=_difficulty)
+        ordered.sort(key=lambda violation: violation is not simplest)
     return ordered
+
+
+def _missed_a_write(violation: Mapping[str, Any]) -> bool:
+    evidence = violation.get("evidence") or {}
+    return "symptom" in evidence and "signature" not in evidence
+
+
+def _difficulty(violation: Mapping[str, Any]) -> tuple[bool, int]:
+    operations = violation["evidence"]["operations"]
+    values = ascii([violation["evidence"]["key"], *((op["value"], op["result"]) for op in operations)])
+    return bool(UNUSUAL_VALUE.search(values)), len(operations)
 
 
 def _with_telling_times(

@@ -87,8 +87,16 @@ def where_and_when(
     before = {edge.source for edge in edges if edge.why == "real-time" and edge.target == last.position}
     earlier = [each for each in timed if each.position in before and each.node]
     if last.blamed and earlier:
-        sentence += f" Before that, {_happened(max(earlier, key=_end))}."
+        sentence += f" Before that, {_earlier_answer(max(earlier, key=_end), faults)}."
     return sentence, moment
+
+
+def _earlier_answer(event: WitnessEvent, faults: Sequence[FaultWindow]) -> str:
+    """An operation's time is when its client heard the answer. Its node may have been stopped by then."""
+    stops = (fault for fault in faults if event.node in fault.down)
+    if event.complete is not None and any((event.time or 0.0) <= stop.began <= _end(event) for stop in stops):
+        return _happened(event, ", which the client heard at")
+    return _happened(event)
 
 
 def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> str:
@@ -104,6 +112,8 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
     else:
         clause = f"right after {stop.text}, which began at {clock(stop.began)}"
     on = [each for each in others if each.is_on(moment, moment)]
+    if len(on) > 1:
+        return f"{clause}, and during {len(on)} other faults"
     return f"{clause}, and {_faults_then(moment, moment, [event.node], events, on)}" if on else clause
 
 
@@ -151,7 +161,7 @@ def _end(event: WitnessEvent) -> float:
     return (event.end_time if event.complete is not None else None) or event.time or 0.0
 
 
-def _happened(event: WitnessEvent) -> str:
+def _happened(event: WitnessEvent, heard: str = " at") -> str:
     at = f"at {clock(_end(event))}"
     if event.position is None:
         return f"It happened on {event.node} {at}" if event.label else f"{event.node} crashed {at}"
@@ -160,7 +170,7 @@ def _happened(event: WitnessEvent) -> str:
         name = f"transaction {event.position}"
     if event.complete is None:
         return f"A client sent {name}{event.node and ' to '}{event.node} {at}"
-    return f"{event.node or 'The system'} answered {name} {at}"
+    return f"{event.node or 'The system'} answered {name}{heard} {clock(_end(event))}"
 
 
 def _faults_then(

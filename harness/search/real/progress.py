@@ -39,6 +39,8 @@ class CaseRun:
     hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
     not_tested: Mapping[str, Any] = field(default_factory=dict)
     """Both as in the `coverage` of its verdict."""
+    two_leaders: str = ""
+    """Its remark on two leaders in one term, if it has one."""
 
     @property
     def findings(self) -> list[Fingerprint]:

@@ -19,6 +19,7 @@ from splitbrain.systems.contract import SECOND
 from ...conclusion.suspicions import has_outage
 from ...errors import HarnessError, UndecidedError, UsageError, writing
 from ...findings.fingerprint import fingerprints
+from ...judging.elections import two_leaders_in
 from ...judging.judge import judge_and_keep
 from ...judging.rules.thresholds import real_patience
 from ...judging.signatures import HEADLINE, hidden_shape
@@ -324,6 +325,7 @@ class RealSearch:
             finding=next(iter(findings), None),
             other_findings=findings[1:],
             leader_changes=leader_changes(verdict),
+            two_leaders=two_leaders_in(verdict.get("remarks", ())),
             hit=coverage.get("hit", {}),
             not_tested=coverage.get("not_tested", {}),
             occurrences=(verdict.get("context") or {}).get("faults", ()),

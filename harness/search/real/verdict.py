@@ -17,6 +17,7 @@ from ...conclusion.doubts import Doubt
 from ...conclusion.summary import Summary, conclude
 from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
+from ...findings.titles import best_title
 from ...spec.members import read_members
 from ...store.run_journals import share_under_faults
 from .coverage import ERROR, LOG_LINE, assertions_in
@@ -62,7 +63,7 @@ def verdict_of(
             for name in sorted(progress.findings, key=is_known)
         ],
         "suspicions": [_suspicion(each, progress) for each in progress.tally.suspicions.values()],
-        "remarks": [*filter(None, [progress.stuck]), *progress.optional.remarks],
+        "remarks": [*_two_leaders(progress), *filter(None, [progress.stuck]), *progress.optional.remarks],
         "undecided": {
             "runs": len(undecided),
             "seeds": [
@@ -105,6 +106,12 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
     )
 
 
+def _two_leaders(progress: Progress) -> list[str]:
+    """Repeat the remark of the first run that had two leaders in a term, since such a run may have passed."""
+    runs = [case_run for case_run in progress.case_runs if case_run.two_leaders]
+    return [f"In the run with seed {run.case.seed}, {run.two_leaders}" for run in runs[:1]]
+
+
 def _if_short(progress: Progress) -> str:
     """Say how long a useful search would take, if this one had only a handful of runs."""
     passed = len(_valid(progress))
@@ -136,6 +143,7 @@ def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:
     return {
         "kind": finding.kind,
         "finding": finding.id,
+        "title": best_title(found.title for run in case_runs for found in run.findings if found.id == name),
         "summary": finding.sentence,
         "runs": len(case_runs),
         "seeds": [each.case.seed for each in case_runs],

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
     from ...faults.occurrence import FaultRecord
+    from ...judging.draft import Draft, StoredRun
 
 
 def own_faults(system: type[System]) -> dict[str, type[Fault]]:
@@ -87,3 +88,9 @@ def beyond_roles(system: type[System], records: Iterable[FaultRecord], members: 
             why = f"{role_of.get(record.nodes[0])} doesn't tolerate {record.fault}"
             return f"{BEYOND_THE_MODEL} {system.name}: {why}."
     return ""
+
+
+def judge_roles(run: StoredRun, draft: Draft) -> None:
+    """Let a verdict say if a fault hit a role that doesn't tolerate it."""
+    members = run.resolved.members(run.spec)
+    draft.not_promised = draft.not_promised or beyond_roles(run.resolved.system, run.outcome.faults, members)

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...faults.plan import Plan
+    from ...judging.draft import Draft, StoredRun
     from ...store.directory import RunDirectory
 
 TRIALS_RAN = "trials-ran"
@@ -53,3 +54,9 @@ def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
         return {}
     ((trial, record),) = struck
     return {"trial": {"planned": to_json(trial), "recorded": to_json(record)}}
+
+
+def judge_trials(run: StoredRun, draft: Draft) -> None:
+    """Give a verdict the sanity checks of its trials, and the trial that had a fault."""
+    draft.gates = gates_for_trials(draft.gates, run.spec.plan, run.directory)
+    draft.context |= context_of_trials(run.spec.plan, run.directory)

@@ -30,12 +30,12 @@ def groups(root, beginning):
 
 def test_each_node_and_client_has_a_line_with_its_name(stale_read):
     texts = [each.text for each in drawn(stale_read).iter(f"{SVG}text")]
-    assert [name for name in texts if name in ("n1", "n2", "n3", "c0", "c1")] == [
+    assert [name for name in texts if name in ("n1", "n2", "n3", "process 0", "process 1")] == [
         "n1",
         "n2",
         "n3",
-        "c0",
-        "c1",
+        "process 0",
+        "process 1",
     ]
 
 
@@ -55,22 +55,22 @@ def test_the_operations_of_the_violation_stand_out_and_no_others(told, cut_off):
     lines = [(0.02, 0, "write", 1), (0.2, 0, "write", 2), (0.3, 1, "read", None), (0.31, 2, "read", None)]
     root = drawn(told([(0.01, 2, "read", None), *lines[:3]], faults=[cut_off]))
     bars = {
-        title.split()[1]: group.find(f"{SVG}rect").get("class")
+        title.split()[3].rstrip(")"): group.find(f"{SVG}rect").get("class")
         for title in titles(root)
-        if title and re.match(r"c\d #", title)
+        if title and re.match(r"process \d \(position", title)
         for group in groups(root, title)
     }
     assert len(bars) == 4
     assert sum("cited" in kind for kind in bars.values()) == 3
-    assert bars["#0"] == "ok"
+    assert bars["0"] == "ok"
 
 
 def test_a_partition_is_a_band_as_long_as_it_lasted(stale_read):
     root = drawn(stale_read)
     (band,) = groups(root, "apart-1: cuts the links between n1 and n2, n3")
     rectangle = band.find(f"{SVG}rect")
-    (write,) = groups(root, "c0 #3")
-    (before,) = groups(root, "c0 #0")
+    (write,) = groups(root, "process 0 (position 3)")
+    (before,) = groups(root, "process 0 (position 0)")
     top = float(rectangle.get("y"))
     bottom = top + float(rectangle.get("height"))
     assert top <= float(write.find(f"{SVG}rect").get("y")) <= bottom

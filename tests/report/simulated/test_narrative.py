@@ -26,20 +26,20 @@ INVALID  Key "k" is not linearizable: k=1 was overwritten by write 2 (process 0,
 What happened (virtual time; >> marks the steps that prove the violation):
 
    0.000 s    n1, n2, n3 start with an empty disk
-   0.020 s >> #0 c0 asks n1: write 1 (k)
-   0.021 s >> n1 answers #0: write_ok
+   0.020 s >> process 0 (position 0) asks n1: write 1 (k)
+   0.021 s >> n1 answers process 0 (position 0): write_ok
               n1 sends n2, n3 copy (value 1)
-   0.022 s >> #0 c0 is told ok by n1
+   0.022 s >> process 0 (position 0) is told ok by n1
               n2, n3 note copied (value 1)
    0.050 s    n1 sends n2, n3 beat
    0.100 s    apart-1 begins: cuts the links between n1 and n2, n3
               n1 sends n2, n3 beat [16 messages until 0.450 s; all lost: the link drops it]
-   0.200 s >> #3 c0 asks n1: write 2 (k)
-   0.202 s >> n1 answers #3: write_ok
+   0.200 s >> process 0 (position 3) asks n1: write 2 (k)
+   0.202 s >> n1 answers process 0 (position 3): write_ok
               n1 sends n2, n3 copy (value 2) [all lost: the link drops it]
-   0.203 s >> #3 c0 is told ok by n1
-   0.300 s >> #5 c1 asks n2: read (k)
-   0.302 s >> #5 c1 is told 1 by n2
+   0.203 s >> process 0 (position 3) is told ok by n1
+   0.300 s >> process 1 (position 5) asks n2: read (k)
+   0.302 s >> process 1 (position 5) is told 1 by n2
        ⋮      after that: 1 incident, 26 messages
 
 Why this is a violation:
@@ -64,8 +64,8 @@ def test_a_story_names_the_settings_that_were_changed(stale_read):
 
 def test_what_the_violation_rests_on_is_marked_and_nothing_else(stale_read):
     marked = [line for line in timeline(render_narrative(*stale_read)) if ">>" in line]
-    assert {int(number) for line in marked for number in re.findall(r"#(\d+)", line)} == {0, 3, 5}
-    assert all("#" in line for line in marked)
+    assert {int(number) for line in marked for number in re.findall(r"position (\d+)", line)} == {0, 3, 5}
+    assert all("position" in line for line in marked)
 
 
 def test_the_notes_that_break_a_promise_are_marked():
@@ -83,7 +83,7 @@ def test_thousands_of_messages_are_told_in_two_hundred_lines_with_all_that_is_ci
     assert len(text.split("\n")) <= 200
     cited = {each["position"] for each in assessment.violations[0].evidence["operations"]}
     for position in cited:
-        assert re.search(rf">> #{position} c\d asks", text)
+        assert re.search(rf">> process \d \(position {position}\) asks", text)
     assert re.search(r"left out: .*[89]\d\d operations", text)
 
 
@@ -125,7 +125,7 @@ def test_a_node_that_raises_is_told_with_the_end_of_its_log(told, stumbles):
 def test_requests_that_were_refused_are_told_at_the_operation(told):
     kill = {"id": "k", "fault": "kill", "at": 0.1, "for": 0.2, "target": ["n2"], "parameters": {}}
     text = render_narrative(*told([(0.15, 1, "read", None)], faults=[kill]))
-    assert re.search(r"c1 .*is told null by n3 after n2 (\(\d times\) )?was down", text)
+    assert re.search(r"process 1 .*is told null by n3 after n2 (\(\d times\) )?was down", text)
 
 
 def test_attempts_that_found_nobody_are_not_taken_for_answered(told):

@@ -1,0 +1,164 @@
+"""Titles a violation by its symptom, such as "lost write" or "crash in EntryCacheAppend".
+
+A title names a fault only once shrinking has shown that the violation needs it. Titles are derived from the
+stored evidence, so the runs of earlier releases have them too.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from textwrap import shorten
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.isolation import levels
+from splitbrain.checkers.values import listed
+
+from ..agent.exits import without_colours
+from .crashes import cause_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+SYMPTOM = "symptom"
+LOST_WRITE, STALE_READ, MISSED_WRITE = "lost write", "stale read", "stale read or lost write"
+UNWRITTEN = "read of a value that nobody wrote"
+NO_ORDER = "answers that fit no order"
+NEEDS = " after "
+READS = ("read", "get")
+OF_REGISTERS = frozenset({*READS, "write", "put", "append", "cas", "delete"})
+MAX_MESSAGE_CHARACTERS = 70
+_MODULES = re.compile(r"^([a-z_]+\.)+(?=[A-Z])")
+"""What stands before the name of an exception."""
+BY_KIND = {
+    "AGR": "two different values chosen",
+    "ASSERT": "failed assertion",
+    "ATOM": "transaction not atomic",
+    "BALANCE": "unbalanced load",
+    "BALLOT": "two values in one ballot",
+    "BOUND": "clock outside its error bound",
+    "CAUSAL": "effect dated before its cause",
+    "COMMAND": "failed test command",
+    "CONV": "replicas never converge",
+    "CRASH": "crash",
+    "DUP": "duplicate effect",
+    "ES": "two leaders in one term",
+    "IDLE": "worker takes no more jobs",
+    "ISO": "isolation anomaly",
+    "LC": "committed entry lost",
+    "LIN": NO_ORDER,
+    "LIVE": "outage",
+    "LM": "diverging logs",
+    "LOST": "lost request",
+    "MONO": "time runs backwards",
+    "MUTEX": "two holders of one lock",
+    "OUTPUT": "wrong output of a job",
+    "OWNER": "two owners of one shard",
+    "PHANTOM": "job that nobody submitted",
+    "SESSION": "stale read within a session",
+    "SMS": "replicas apply different commands",
+    "UNHEALTHY": "service stays unhealthy",
+    "UNREADABLE": "unreadable key",
+    "UNWRITABLE": "unwritable key",
+    "VALIDITY": "chosen value that nobody proposed",
+}
+"""Other kinds, such as `lost-write` of a set, are words already."""
+
+
+def title_of(violation: Mapping[str, Any]) -> str:
+    """Return the title of a violation as `verdict.json` has it."""
+    kind, evidence = str(violation.get("kind")), violation.get("evidence") or {}
+    title = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
+    needs = evidence.get("signature", {}).get("needs")
+    return f"{title}{NEEDS}{listed(needs)}" if needs else title
+
+
+def best_title(titles: Iterable[str]) -> str:
+    """Return the title for several witnesses or runs of one finding: the commonest of those that say most."""
+    counts = Counter(titles)
+
+    def merit(title: str) -> tuple[bool, bool, bool, int]:
+        symptom = title.partition(NEEDS)[0]
+        return NEEDS in title, symptom != NO_ORDER, symptom != MISSED_WRITE, counts[title]
+
+    return max(counts, key=merit, default="")
+
+
+def capitalized(title: str) -> str:
+    """Return a title for the start of a line."""
+    return title[:1].upper() + title[1:]
+
+
+def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
+    if kind == "CRASH":
+        return _crash(evidence)
+    if kind == "ES":
+        sources = (evidence, *(note.get("fields", {}) for note in evidence.get("notes", ())))
+        return next((f"two leaders in term {fields['term']}" for fields in sources if "term" in fields), "")
+    if kind in ("LIN", "ISO") and "anomaly" in evidence:
+        return _anomaly(str(evidence["anomaly"]))
+    return _wrong_answer(evidence) if kind == "LIN" else ""
+
+
+def _crash(evidence: Mapping[str, Any]) -> str:
+    cause = cause_of(str(evidence.get("status", "")), without_colours(str(evidence.get("log", ""))))
+    if cause.frames:
+        return f"crash in {cause.frames[0]}"
+    message = _MODULES.sub("", cause.message.strip("-=#> "))
+    message = shorten(message, MAX_MESSAGE_CHARACTERS, placeholder="…")
+    return message and f"crash ({message})"
+
+
+def _anomaly(name: str) -> str:
+    plain = name.removesuffix(levels.PROCESS).removesuffix(levels.REALTIME)
+    if plain != name:
+        return f"{'stale read' if plain == 'G-single' else 'transactions out of order'} ({name})"
+    if name in levels.ANOMALIES:
+        return levels.ANOMALIES[name] + f" ({name})" * name.startswith("G")
+    return f"isolation anomaly ({name})" if name.startswith("G") else name.replace("-", " ")
+
+
+def _wrong_answer(evidence: Mapping[str, Any]) -> str:
+    if has_repeated_value(evidence):
+        return "write applied twice"
+    if missed_a_write(evidence):
+        return str(evidence.get(SYMPTOM, MISSED_WRITE))
+    if (blamed := _blamed(evidence)) is None:
+        return ""
+    if blamed.get("f") in READS and is_alone(evidence):
+        return UNWRITTEN
+    return f"wrong answer to {blamed.get('f')}"
+
+
+def _blamed(evidence: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    if (stuck := evidence.get("stuck")) is None:
+        return None
+    return next((op for op in evidence.get("operations", ()) if op["position"] == stuck), None)
+
+
+def is_alone(evidence: Mapping[str, Any]) -> bool:
+    """Return whether a witness is one operation, which is wrong whatever came before it."""
+    return len(evidence.get("operations", ())) == 1 and evidence.get("start") is None
+
+
+def missed_a_write(evidence: Mapping[str, Any]) -> bool:
+    """Return whether the witness is a read or a cas that did not find what an earlier operation had left."""
+    blamed = _blamed(evidence)
+    if blamed is None or blamed.get("f") not in (*READS, "cas") or has_repeated_value(evidence):
+        return False
+    operations = evidence["operations"]
+    has_earlier = any(0 < (op.get("complete") or 0) < blamed["position"] for op in operations)
+    is_of_register = all(op.get("f") in OF_REGISTERS for op in operations)
+    return (has_earlier or evidence.get("start") is not None) and (is_of_register or "elements" in evidence)
+
+
+def has_repeated_value(evidence: Mapping[str, Any]) -> bool:
+    """Return whether the non-linearizable result contains a value twice that was written once."""
+    found = (_blamed(evidence) or {}).get("result")
+    if isinstance(found, str):
+        written = {
+            value for op in evidence["operations"] if isinstance(value := op.get("value"), str) and value
+        }
+        # The longest first: "v1" is no part of "v10".
+        found = re.findall("|".join(map(re.escape, sorted(written, key=len, reverse=True))) or "$^", found)
+    return isinstance(found, list) and len(found) > len({repr(element) for element in found})

@@ -1,0 +1,67 @@
+"""A verdict in the making, to which the optional parts of a run add their checks and remarks."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from .. import parts
+from ..backends.capabilities import is_adapter
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import CheckResult, Violation
+    from splitbrain.histories import History
+    from splitbrain.systems.promise import NodeNote
+
+    from ..spec.record import Outcome
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from ..store.directory import RunDirectory
+    from ..verdict import Gate
+
+
+@dataclass(frozen=True)
+class StoredRun:
+    """What was read from a run's directory."""
+
+    directory: RunDirectory
+    spec: RunSpec
+    resolved: Resolved
+    outcome: Outcome
+    history: History
+    notes: Mapping[str, Sequence[NodeNote]]
+
+
+@dataclass
+class Draft:
+    """The fields of a verdict that a part may change."""
+
+    results: list[CheckResult]
+    gates: list[Gate]
+    measurements: dict[str, Any]
+    not_promised: str
+    """A sentence on the faults that the system doesn't claim to survive."""
+    context: dict[str, Any] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    """Remarks on possible harm to the user's system."""
+    remarks: list[str] = field(default_factory=list)
+
+    @property
+    def violations(self) -> list[Violation]:
+        """Every violation, in the order of the checks."""
+        return [violation for result in self.results for violation in result.violations]
+
+
+def amendments(run: StoredRun) -> Iterator[Callable[[StoredRun, Draft], None]]:
+    """Yield the function with which each part that a run has used amends its verdict."""
+    if run.resolved.uses_maelstrom:
+        yield parts.judge_programs
+    if run.spec.plan.trials:
+        yield parts.judge_trials
+    if run.spec.endpoints:
+        yield parts.judge_endpoints
+    if is_adapter(run.resolved.system):
+        yield parts.judge_idle_time
+        yield parts.judge_roles

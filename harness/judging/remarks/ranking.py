@@ -1,0 +1,48 @@
+"""Ranks the remarks of a run. The terminal shows the first few, and `--verbose` and the page show all."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...verdict import Aside
+from ..elections import remarks_on_elections
+from .disk_faults import remarks_on_exits, remarks_on_strikes
+from .hints import hints_for_the_author, remarks_on_errors
+from .lost_replies import remarks_on_lost_replies
+from .node_events import remarks_on_events
+from .programs import remarks_on_programs, remarks_on_shared_hosts
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from ...support.internal_errors import OptionalSteps
+    from ..draft import Draft, StoredRun
+    from ..rules.judgement import Judgement
+
+
+def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional: OptionalSteps) -> list[str]:
+    """Return all remarks, those that matter most first."""
+    outcome, history, notes, violations = run.outcome, run.history, run.notes, draft.violations
+    members = judgement.facts.members
+    sources: list[Callable[[], Iterable[str]]] = [
+        # What may be a bug although no check says so, or may have done harm.
+        lambda: remarks_on_elections(run.resolved.system, members, notes, violations),
+        lambda: draft.warnings,
+        # Why the test may not be the one that the user meant.
+        lambda: judgement.facts.errors,
+        lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
+        lambda: draft.remarks,
+        # What may explain the verdict.
+        lambda: remarks_on_lost_replies(outcome.faults, violations, history),
+        lambda: filter(None, [" ".join(draft.context.get("strike", {}).get("lost", ()))]),
+        lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
+        lambda: hints_for_the_author(history, notes),
+        lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
+        # What was left out, or excused.
+        lambda: remarks_on_shared_hosts(run.resolved.cluster(run.spec).shared_hosts),
+        lambda: remarks_on_events(notes),
+        lambda: judgement.remarks,
+        lambda: remarks_on_exits(outcome.excused),
+    ]
+    remarks = [remark for source in sources for remark in optional.sentences("A remark", source)]
+    return sorted([*remarks, *optional.remarks], key=lambda remark: isinstance(remark, Aside))

@@ -1,0 +1,99 @@
+"""Tells a lost write from a stale read, by what clients saw of the key afterwards.
+
+Both have the same witness: an operation misses a write that came before it. The answer only words a title
+(`findings/titles.py`). It changes no verdict, and no finding's ID.
+
+    stale read   a later operation found the write, so the system still had it. Or the old value was found
+                 again after a further write, so some copy lags behind
+    lost write   nobody found the write again, and another client found the old value too, or a cas built on
+                 the old value, or the key ended with it
+
+If the key was overwritten before any of that could show, the history doesn't tell.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from math import inf
+from typing import TYPE_CHECKING, Any
+
+from ..findings.titles import LOST_WRITE, MISSED_WRITE, READS, STALE_READ, SYMPTOM, UNWRITTEN, missed_a_write
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from splitbrain.checkers.result import CheckResult, Violation
+    from splitbrain.histories import History
+    from splitbrain.histories.history import Operation
+
+MAX_EARLIER_WRITES = MAX_LATER_ANSWERS = 50
+"""Each write is compared with each answer, and a key may have many thousands."""
+
+
+def with_symptoms(result: CheckResult, history: History) -> CheckResult:
+    """Add the `symptom` to the evidence of each missed write."""
+    keys = [found.evidence.get("key") for found in result.violations if missed_a_write(found.evidence)]
+    if not keys:
+        return result
+    operations = [op for op in history if op.key in keys and op.status != "fail"]
+    return replace(result, violations=tuple(_named(violation, operations) for violation in result.violations))
+
+
+def _named(violation: Violation, operations: Sequence[Operation]) -> Violation:
+    evidence = violation.evidence
+    on_key = [op for op in operations if op.key == evidence.get("key")]
+    blamed = next((op for op in on_key if op.invoke == evidence.get("stuck")), None)
+    if blamed is None or not missed_a_write(evidence):
+        return violation
+    in_witness = {op["position"] for op in evidence["operations"]}
+    return replace(violation, evidence={**evidence, SYMPTOM: _symptom(blamed, on_key, in_witness)})
+
+
+def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
+    writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
+    # Only these had certainly taken effect. A value that any other can have written proves nothing.
+    earlier = {op.invoke: op for op in writes if op.invoke in in_witness or _returned_before(op, blamed)}
+    uncertain = [op for op in writes if op.invoke not in earlier and op.f not in ("append", "add")]
+    later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
+    later = [op for op in later if not any(_is_in(write, _found(op)) for write in uncertain)]
+    if not _shows_the_value(blamed):  # a refused cas shows only that its expected value was not there
+        return STALE_READ if any(_found(op) == _pair(blamed)[0] for op in later) else MISSED_WRITE
+    old = _found(blamed)
+    if isinstance(old, int) and old and not any(_is_in(write, old) for write in writes):
+        return UNWRITTEN
+    missed = [op for op in list(earlier.values())[-MAX_EARLIER_WRITES:] if not _is_in(op, old)]
+    if any(_is_in(write, _found(op)) for op in later for write in missed):
+        return STALE_READ
+    further = [op for op in writes if op.status == "ok" and not _returned_before(op, blamed)]
+    overwritten = min((op.complete or inf for op in further if _returned_before(blamed, op)), default=inf)
+    agreeing = [op for op in later if _found(op) == old]
+    # A key is empty again after a delete, or after the next loss of everything.
+    if old is not None and any(op.invoke > overwritten for op in agreeing):
+        return STALE_READ
+    is_confirmed = any(op.process != blamed.process and op.invoke < overwritten for op in agreeing)
+    return LOST_WRITE if is_confirmed or blamed.f == "cas" or not further else MISSED_WRITE
+
+
+def _returned_before(first: Operation, second: Operation) -> bool:
+    return first.status == "ok" and (first.complete or inf) < second.invoke
+
+
+def _shows_the_value(operation: Operation) -> bool:
+    return operation.status == "ok" and (operation.f in READS or (operation.f == "cas" and operation.applied))
+
+
+def _found(operation: Operation) -> Any:
+    return _pair(operation)[0] if operation.f == "cas" else operation.result
+
+
+def _pair(cas: Operation) -> Sequence[Any]:
+    """Return the expected value of a cas, and the new one. A user's model may give it other arguments."""
+    return cas.value if isinstance(cas.value, list | tuple) and cas.value else (None, None)
+
+
+def _is_in(write: Operation, value: Any) -> bool:
+    """Return whether a value shows that a write has taken effect. An empty key has too many causes."""
+    written = _pair(write)[-1] if write.f == "cas" else write.value
+    if isinstance(value, str) and isinstance(written, str) and write.f == "append":
+        return written in value
+    return value is not None and (value == written or (isinstance(value, list) and written in value))

@@ -1,0 +1,21 @@
+"""The parts of a finding's ID (`findings/fingerprint.py`). Stores keep them, so they are fixed."""
+
+from __future__ import annotations
+
+import re
+from hashlib import sha256
+
+
+def slug(name: str) -> str:
+    """Return a name as an ID has it."""
+    return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
+
+
+def symptom_digest(system: str, kind: str, shape: str) -> str:
+    """Return the `3f9a2c` of `minio-lin-3f9a2c-81be`."""
+    return sha256(f"{system}\n{kind}\n{shape}".encode()).hexdigest()[:6]
+
+
+def signature_digest(shape: str, *, without_faults: bool) -> str:
+    """Return the `81be` of `minio-lin-3f9a2c-81be`."""
+    return sha256(f"{shape}\n{without_faults}".encode()).hexdigest()[:4]
