@@ -294,3 +294,14 @@ def test_a_verdict_does_not_vouch_for_children_that_it_could_not_see():
     judgement = judge_facts(facts(asked("n1 n2 n3", 0, 12), changed=[master]))
     assert "crash" not in [check.checker for check in judgement.checks]
     assert judgement.remarks[0].startswith("Not tested: whether a child process of n2 crashed.")
+
+
+def test_a_node_is_missing_from_the_start_of_an_injection_that_takes_long():
+    attempts = asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 15, "fail"), asked("n1 n2 n3", 15, 30)
+    faults = [fault(5, 15, "n1"), fault(15, 16, "n2", "membership")]
+
+    def holds(injected):
+        gates = judge_facts(facts(*attempts, faults=faults, injected={"membership-15": ns(injected)})).gates
+        return next(gate.held for gate in gates if gate.gate == "served-during-faults")
+
+    assert (holds(injected=6), holds(injected=15)) == (True, False)

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
@@ -35,7 +37,12 @@ class Availability:
         end = max((attempt.invoked for track in self._functions.values() for attempt in track), default=0)
         if facts.ending is not None and facts.ending.final is not None:
             end = min(end, facts.ending.final)
-        self._stretches = stretches([*facts.faults, *absences(facts)], end, facts.members, facts.system)
+        # A server is already down while the request for its removal waits for an answer.
+        faults = [
+            replace(fault, began=facts.injection_of(fault)) if facts.nodes and fault.silent else fault
+            for fault in facts.faults
+        ]
+        self._stretches = stretches([*faults, *absences(facts)], end, facts.members, facts.system)
 
     def _is_testable(self, stretch: Stretch) -> bool:
         return stretch.claimed and stretch.end - stretch.start >= self._facts.recovery
