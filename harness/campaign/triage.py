@@ -221,7 +221,7 @@ def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known
 
 def _known_entries(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
-    names = {finding.id, *finding.also, *broader_ids(finding.id)}
+    names = {finding.id, *finding.also, *finding.former_ids, *broader_ids(finding.id)}
     seen_as = {current_id(each) for run in runs for each in run.findings}
     if named := [
         each for each in known if (name := current_id(each.finding or "")) in names or {name} == seen_as

@@ -114,8 +114,8 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     budget = Budget(
         seconds, options["seeds"], options["jobs"], 0.0 if options["seconds"] else DEFAULT_OVERTIME
     )
-    is_known = known_findings(store)
     search = RealSearch(space, store, budget, options["first"], main=_warm_main())
+    is_known = known_findings(store, search.progress.former_ids)
     told: set[str] = set()
     if warning := search.warning_about_time():
         click.echo(warning, err=True)

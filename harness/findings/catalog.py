@@ -19,9 +19,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..compat.findings import as_stale_read, current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
+from ..store.directory import RunDirectory
 from ..store.index import Index
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
-from .fingerprint import UNDER, broader_ids
+from .fingerprint import UNDER, broader_ids, fingerprints
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
 from .titles import best_title
@@ -131,6 +132,8 @@ class Finding:
     """What campaigns and its replays saw of it, the oldest first."""
     title: str = ""
     """Its symptom, such as "lost write"."""
+    former_ids: tuple[str, ...] = ()
+    """As those of its `Fingerprint`."""
 
     @property
     def is_simulated(self) -> bool:
@@ -179,7 +182,8 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     for name, counted in groups.items():
         if name not in newest:
             continue  # only journal lines remain
-        marked = (remarks[marked] for marked in (name, *broader_ids(name)) if marked in remarks)
+        former = _former_ids(index.store, newest[name])
+        marked = (remarks[marked] for marked in (name, *former, *broader_ids(name)) if marked in remarks)
         remark, last = next(marked, Remark()), newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
         seen = [row for row in counted if not row["bugs"]] or counted
@@ -210,10 +214,23 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 **_replay(index.store, (name, *also), easiest[name], index),
                 title=best_title(titles[name]),
                 also=also,
+                former_ids=former,
                 nights=tuple(nights.get(name, ())),
             )
         )
     return sorted(found, key=lambda each: (STATES.index(each.state), -each.per_1000, each.id))
+
+
+def _former_ids(store: Path, row: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the IDs that earlier releases gave to the crash in a run of the index."""
+    if row["cause"] != "CRASH":
+        return ()
+    run = RunDirectory(store / row["path"])
+    try:
+        found = fingerprints(run.path.parent.name, run.read("verdict.json").get("violations", ()))
+    except UsageError:  # it has just been pruned
+        return ()
+    return next((finding.former_ids for finding in found if finding.id == row["finding"]), ())
 
 
 def findings_of_store(store: Path, *, without: str | None = None) -> list[Finding]:
@@ -245,7 +262,9 @@ def find(found: Sequence[Finding], name: str) -> Finding:
     name = current_id(name)
     exact = [each for each in found if name in (each.id, *each.also)]
     # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
-    exact = exact or [finding for finding in found if name in broader_ids(finding.id)][:1]
+    exact = (
+        exact or [finding for finding in found if name in (*broader_ids(finding.id), *finding.former_ids)][:1]
+    )
     # Up to 0.8.0, the read of a value that nobody wrote had the ID of a stale read.
     exact = exact or [finding for finding in found if name == as_stale_read(finding.id)]
     if alike := exact or [each for each in found if any(name in one for one in (each.id, *each.also))]:

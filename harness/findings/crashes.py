@@ -69,15 +69,19 @@ class Cause(NamedTuple):
         return " < ".join([" ".join(_VARIABLE.sub("_", self.message).split()), *self.frames])
 
 
-def cause_of(status: str, log: str) -> Cause:
-    """Return the cause of an exit, from its status in words and the excerpt of its log."""
+def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
+    """Return the cause of an exit, from its status in words and the excerpt of its log.
+
+    `with_handler` keeps the frames above a trampoline that has no name, as IDs did up to 0.8.0.
+    """
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
+    trampoline = None if with_handler else _unnamed_trampoline(lines)
     if lines and lines[0].endswith(PYTHON_TRACEBACK):
         message = next((line for line in lines[1:] if not line.startswith(" ")), status)
         frames = _python_frames(lines)[::-1]
     elif lines and is_cause(lines[0]):
         message = status if lines[0].startswith(BACKTRACE) else _message(lines)
-        frames = _frames(lines) or _python_frames(lines) or _erlang_frames(log)
+        frames = _frames(lines, trampoline) or _python_frames(lines) or _erlang_frames(log)
     else:
         last = last_sentence(lines)
         last_words = [] if last is None else lines[: last + 1]
@@ -85,7 +89,7 @@ def cause_of(status: str, log: str) -> Cause:
         if status.startswith("signal"):
             last_words = last_words[-1:] if "SIGABRT" in status else []
         message = _LOG_PREFIX.sub("", _error_in(last_words)) or status
-        frames = _frames(lines) if any(line.startswith(BACKTRACE) for line in lines) else []
+        frames = _frames(lines, trampoline) if any(line.startswith(BACKTRACE) for line in lines) else []
     message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
     return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
 
@@ -117,9 +121,8 @@ def _message(lines: list[str]) -> str:
     return re.sub(r" \[recovered.*| at pc=.*| on (unknown )?address .*", "", first).lstrip("# ")
 
 
-def _frames(lines: list[str]) -> list[str]:
+def _frames(lines: list[str], trampoline: int | None) -> list[str]:
     frames: list[str] = []
-    trampoline = _unnamed_trampoline(lines)
     for number, line in enumerate(lines[1:], start=1):
         if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ", "------")):
             break  # the stack of another thread

@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..compat.findings import current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
+from .crashes import cause_of
 from .titles import best_title, capitalized, has_repeated_value, is_alone, title_of
 
 if TYPE_CHECKING:
@@ -66,6 +67,8 @@ class Fingerprint:
     """The summary of this failure's violation."""
     title: str = field(default="", compare=False)
     """Its symptom in a few words (`titles.py`)."""
+    former_ids: tuple[str, ...] = field(default=(), compare=False)
+    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. Their marks hold."""
 
 
 NOTHING = Fingerprint("", "", "", "")
@@ -83,12 +86,20 @@ def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
     name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
         return Fingerprint(name, kind, shape, sentence)
-    needs = signature.get("needs")
+    needs, former = signature.get("needs"), _former_ids(name, violation)
     name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
     if needs is not None:
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
         name += f"{UNDER}{faults}" if needs else "-no-faults"
-    return Fingerprint(current_id(name), kind, grouped_shape(violation), sentence)
+    return Fingerprint(current_id(name), kind, grouped_shape(violation), sentence, former_ids=former)
+
+
+def _former_ids(symptom: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
+    evidence = violation["evidence"]
+    if violation["kind"] != "CRASH" or "status" not in evidence:
+        return ()
+    shape = cause_of(evidence["status"], evidence.get("log", ""), with_handler=True).shape
+    return current_id(f"{symptom}-{signature_digest(shape, without_faults=False)}"), symptom
 
 
 def grouped_shape(violation: Mapping[str, Any]) -> str:

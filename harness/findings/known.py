@@ -9,12 +9,16 @@ from .fingerprint import UNDER, broader_ids
 from .marks import Remark, read_remarks
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
     from pathlib import Path
 
 
-def known_findings(store: Path) -> Callable[[str], bool]:
+def known_findings(
+    store: Path, former_ids: Callable[[str], Sequence[str]] = lambda _: ()
+) -> Callable[[str], bool]:
     """Return a test of whether a finding's ID is known today, by the marks of a store and of the checkout.
+
+    `former_ids` gives those of a finding's `Fingerprint`.
 
     Raises:
         UsageError: the marks can't be understood.
@@ -26,7 +30,8 @@ def known_findings(store: Path) -> Callable[[str], bool]:
     }
 
     def mark_of(finding: str) -> Remark:
-        marks = (remarks[name] for name in (finding, *broader_ids(finding)) if name in remarks)
+        names = (finding, *former_ids(finding), *broader_ids(finding))
+        marks = (remarks[name] for name in names if name in remarks)
         return next(marks, unshrunk.get(finding, Remark()))
 
     def is_known(finding: str) -> bool:

@@ -8,7 +8,9 @@ import pytest
 
 from splitbrain.errors import UsageError
 from splitbrain.findings.catalog import find, findings, look_up, runs_of, split_off
+from splitbrain.findings.crashes import cause_of
 from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.findings.known import known_findings
 from splitbrain.findings.marks import REMARKS, change_remark
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
@@ -276,3 +278,24 @@ def test_merges_of_old_ids_hold_even_where_they_now_form_a_cycle(store, symptom)
         f'[{symptom}-crash]\nsame-as = "{other}-none"\n[{other}-pause]\nsame-as = "{symptom}-network"\n'
     )
     assert list(counted(store).values()) == [(4, "new")]
+
+
+BELOW_A_HANDLER = """=== REDIS BUG REPORT START: Cut & paste starting from here ===
+Redis 6.0.0 crashed by signal: 11
+server(logStackTrace+0x2d)[0x1]
+server(sigsegvHandler+0xa0)[0x2]
+/lib/libc.so.6(+0x3c050)[0x3]
+server(appendEntry+0x10)[0x4]
+"""
+
+
+@pytest.mark.parametrize("released_id", ["raft-crash-722d57-12b3", "raft-crash-722d57"])
+def test_a_mark_from_0_8_0_holds_for_a_crash_that_is_no_longer_named_after_its_handler(store, released_id):
+    status = "signal 11 (SIGSEGV)"
+    cause = cause_of(status, BELOW_A_HANDLER)
+    evidence = {"status": status, "log": BELOW_A_HANDLER, "signature": {"shape": cause.shape}}
+    store.run("raft/run-01", {"kind": "CRASH", "summary": "a crash", "evidence": evidence})
+    (store.path / REMARKS).write_text(f"[{released_id}]\nknown-until = 2099-01-01\n")
+    (found,) = store.findings()
+    assert (cause.frames, found.state, find([found], released_id)) == (("appendEntry",), "known", found)
+    assert known_findings(store.path, lambda _: found.former_ids)(found.id)

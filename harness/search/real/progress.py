@@ -80,6 +80,13 @@ class Progress:
                 found.setdefault(finding.id, []).append(case_run)
         return found
 
+    def former_ids(self, finding: str) -> list[str]:
+        """Return the IDs that earlier releases gave to the failures of a finding."""
+        failures = (
+            found for case_run in self.case_runs for found in case_run.findings if found.id == finding
+        )
+        return [name for failure in failures for name in failure.former_ids]
+
     @property
     def tally(self) -> Tally:
         """The sums over the runs so far."""
