@@ -54,7 +54,7 @@ def check_elections(
     if (shared := _first_with_two_leaders(terms)) is None:
         return [CheckResult(CHECK, True, "notes", "No term was seen to have two leaders.")]
     first, second, *_ = shared.claims
-    cited = [(first, f"leads in term {shared.number}"), (second, f"leads in term {shared.number} too")]
+    cited = [(first, f"is the leader of term {shared.number}"), (second, "is its leader too")]
     evidence = {"notes": cited_notes(cited), "term": shared.number, "time": second.time}
     return [CheckResult(CHECK, False, "notes", shared.sentence, [Violation("ES", shared.sentence, evidence)])]
 

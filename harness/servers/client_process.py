@@ -203,17 +203,8 @@ class SessionPool:
     ) -> None:
         """Wait until each node is ready, and one of them leads."""
         if ready and leads and self._is_default_ready(ready):
-
-            def ask_leader() -> None:
-                self._ask_ready(ready, self._find_leader(leads, sessions, call), call)
-
-            # Until a leader serves, a refusal doesn't show that a node is a follower.
             self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
-            self._repeat(ready, sessions, deadline, ask_leader)
-            for session in sessions:
-                self._repeat(
-                    ready, [session], deadline, self._ask_ready_or_follower, ready, leads, session, call
-                )
+            self._repeat(ready, sessions, deadline, self._ask_leader_and_followers, ready, sessions, call)
             return
         for session in sessions if ready else ():
             self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
@@ -294,23 +285,21 @@ class SessionPool:
         if answer is False and not self._is_default_ready(method):  # that one returns what it has read
             raise RuntimeError(f"{method} returned False")
 
-    def _ask_ready_or_follower(self, method: str, leads: str, session: Session, call: Caller) -> None:
-        """Ask the default `ready`, whose read a follower may refuse."""
-        try:
-            self._ask_ready(method, session, call)
-        except Failed as error:
-            if not is_refusal(error) or self._leads(leads, session, call):
-                raise
-            self._operator.followers_refuse = True
-
-    def _leads(self, method: str, session: Session, call: Caller) -> bool:
-        return term_in(call(getattr(self._adapter, method), session.db())) is not None
-
-    def _find_leader(self, method: str, sessions: Sequence[Session], call: Caller) -> Session:
+    def _ask_leader_and_followers(self, method: str, sessions: Sequence[Session], call: Caller) -> None:
+        """Ask the default `ready` of each node. If one answers its read, the others may refuse it."""
+        refusals = 0
         for session in sessions:
-            if self._leads(method, session, call):
-                return session
-        raise RuntimeError("no node reports being the leader")
+            try:
+                self._ask_ready(method, session, call)
+            except Failed as error:
+                refusals += 1
+                if not is_refusal(error) or refusals == len(sessions):
+                    raise
+        self._operator.followers_refuse = 0 < refusals == len(sessions) - 1
+
+    def _find_leader(self, method: str, sessions: Sequence[Session], call: Caller) -> None:
+        if all(term_in(call(getattr(self._adapter, method), session.db())) is None for session in sessions):
+            raise RuntimeError("no node reports being the leader")
 
 
 def confine(addresses: Collection[str]) -> None:
