@@ -148,7 +148,7 @@ class Examination:
         if not senders:
             return None
         return (
-            f"Their links are probed with UDP, and none arrived on port {port} from "
+            f"Links between hosts are probed with UDP, and none arrived on port {port} from "
             f"{', '.join(sorted(senders))}. Open this host's ports for UDP as well as TCP."
         )
 

@@ -105,7 +105,10 @@ def _return_to(namespace: int) -> None:
     try:
         namespaces.enter(namespace, namespaces.NETWORK)
     except OSError as error:  # going on would put a node's faults into the wrong network
-        raise SystemExit(f"The agent can't return to its network namespace: {error}.") from error
+        raise SystemExit(
+            "splitbrain's process on this host stopped, because it could not switch back to the nodes' "
+            f"network namespace, and its faults would have hit another network: {error}."
+        ) from error
 
 
 def _subscribe() -> socket.socket:

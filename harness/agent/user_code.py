@@ -49,11 +49,12 @@ def check_packages(digests: Mapping[str, str], command: Sequence[str]) -> None:
     done = subprocess.run([*command, "packages", *digests], capture_output=True, text=True, check=False)  # noqa: S603  our own archive
     if done.returncode:
         error = done.stderr.strip().rpartition("\n")[2]
-        raise LaunchError(f"Its Python can't look for {', '.join(digests)}: {error}.")
+        raise LaunchError(f"The host's Python can't look for the packages {', '.join(digests)}: {error}.")
     for name, found in json.loads(done.stdout.splitlines()[-1]).items():
         if found not in (None, digests[name]):
             raise LaunchError(
-                f"Its package {name} differs from yours. Install the same version for {command[0]} there."
+                f"The host's package {name} differs from yours. Install the same version for {command[0]} "
+                "there."
             )
 
 

@@ -101,7 +101,7 @@ def is_adapter(system: type) -> bool:
 
 
 def check_simulable(
-    system: type[System], advice: str = "`run` and `explore` test it without `--on sim`."
+    system: type[System], advice: str = "`run` and `explore` test this system without `--on sim`."
 ) -> None:
     """Raise `UsageError`, with advice, if the system consists of servers, which can't be simulated."""
     if not can(system, STEPS):

@@ -309,7 +309,11 @@ class ProcessCluster:
     def perform(self, action: Action) -> int:
         """Begin an action and return its ticket. Never blocks."""
         ticket = next(self._tickets)
-        problem = self._problem(action) if self.placement.agents else "The cluster is not open."
+        problem = (
+            self._problem(action)
+            if self.placement.agents
+            else "The cluster has not been started, or has already been shut down."
+        )
         if problem is not None:
             self.events.append(ActionDone(ticket, {}, problem))
         elif self.clients.perform(ticket, action):

@@ -24,7 +24,11 @@ def version_of(document: Any, newest: int, what: object) -> int:
     if type(version) is not int or version < 1:
         raise UsageError(f"{what}: `version` must be a whole number from 1 to {newest}, not {version!r}.")
     if version > newest:
-        by = f" It was written by splitbrain {document['splitbrain']}." if "splitbrain" in document else ""
+        by = (
+            f" The file was written by splitbrain {document['splitbrain']}."
+            if "splitbrain" in document
+            else ""
+        )
         raise NewerVersionError(
             f"{what} has version {version}, and splitbrain {__version__} reads up to version {newest};"
             f" upgrade splitbrain to read it.{by}"

@@ -43,7 +43,9 @@ def aimed(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
     if len(roles) > 2 or not ("links" in parameters(fault) or issubclass(fault, LinkFault)):
         raise UsageError(f"{name}: only a network fault can be aimed at links, and those join two roles.")
     if CLIENTS in roles and "links" not in parameters(fault):
-        raise UsageError(f"{name}: this fault hits only links between nodes.")
+        raise UsageError(
+            f"{name}: this fault hits only links between nodes, so it can't be aimed at the clients."
+        )
     return _between(fault, *roles)
 
 

@@ -144,8 +144,8 @@ class IdleTime:
             if skipper.busy:
                 why = f"{skipper.busy.most_common(1)[0][0]} hardly ever slept"
             self._phases.lost = (
-                f"The run gave up a wait that it could not skip: {skipper.obstacle or why}. Leave out "
-                "--skip-idle, and shorten the system's timers instead."
+                "The run gave up a long wait, because it could not move the nodes' clocks ahead: "
+                f"{skipper.obstacle or why}. Leave out --skip-idle, and shorten the system's timers instead."
             )
 
 

@@ -113,7 +113,9 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
     on = _first(options.on, "ssh" if options.hosts else None, defaults.get("on"), usual_backend(system))
     if has(on, REMOTE) != bool(options.hosts):
         raise UsageError(
-            f"--on {on} takes no hosts." if options.hosts else "--on ssh needs --host or --hosts."
+            f"--on {on} takes no hosts. Leave out --host and --hosts, or use --on ssh."
+            if options.hosts
+            else "--on ssh needs --host or --hosts."
         )
     settings = {**defaults.get("settings", {}), **read_settings(system, options.settings, sizes), **pinned}
     if "skip_idle" in defaults and can(system, OWN_CLIENT):

@@ -85,10 +85,10 @@ def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> 
         )
         return Removal(**json.loads(done.stdout))
     except subprocess.TimeoutExpired:
-        return Removal(failures=[f"Removing it took more than {TOTAL_SECONDS:g} s."])
+        return Removal(failures=[f"Removing the test's data took more than {TOTAL_SECONDS:g} s."])
     except ValueError:
         last = scrubber(endpoints)(done.stderr).strip().rpartition("\n")[2]
-        return Removal(failures=[f"Removing it failed: {last.removesuffix('.')}."])
+        return Removal(failures=[f"Removing the test's data failed: {last.removesuffix('.')}."])
 
 
 class _Cleaner:
@@ -208,12 +208,15 @@ def _whole_names(system: type[Servers], data_name: str, keys: Sequence[str] | No
 def _why_unable(system: type[Servers], order: Mapping[str, Any]) -> str:
     can_clean = system.remove_guest is not Servers.remove_guest
     if not order["data_name"] and not (can_clean and system.guest_names is not Servers.guest_names):
-        return f"To find leftovers, the adapter {system.name} needs `guest_names` and `remove_guest`."
+        return (
+            f"To find data that earlier tests left behind, the adapter {system.name} needs `guest_names` "
+            "and `remove_guest`."
+        )
     delete = getattr(system, "delete", None)  # a task or a fault of that name is no operation
     can_delete = callable(delete) and not any(name.startswith("splitbrain_") for name in dir(delete))
     if not can_clean and not (can_delete and order.get("keys") is not None):
         methods = "`remove_guest`" if can_delete else "`remove_guest` or `delete`"
-        return f"To remove it, the adapter {system.name} needs {methods}."
+        return f"To remove the test's data, the adapter {system.name} needs {methods}."
     return ""
 
 

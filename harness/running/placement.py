@@ -62,7 +62,8 @@ class Endpoints(Placement):
             self.record.save()
         except (OSError, RuntimeError) as error:
             raise UsageError(
-                f"What this run has to undo can't be noted: {error}. Set XDG_STATE_HOME to a folder of yours."
+                f"The file that lists what this run has to undo can't be written: {error}. Set "
+                "XDG_STATE_HOME to a folder of yours."
             ) from error
         self.cluster.directory.mkdir(parents=True, exist_ok=True)
         longest = max((fault.timeout for fault in self._commands.values()), default=0.0)
@@ -134,15 +135,20 @@ class Endpoints(Placement):
                     order["command"][-1], order["timeout"], self._is_closing
                 )
             elif order["action"] != "RunCommand":
-                error = f"A running system has no fault but its commands, so it can't have {order['action']}."
+                error = (
+                    "A running system has only the faults that you define with --begin, so it can't have "
+                    f"{order['action']}."
+                )
             elif order["step"] == "begin" and self.record.undo.keys() - self._on.keys():
-                error = "It was not begun, because an earlier fault could not be ended."
+                error = "The fault was not begun, because an earlier fault could not be ended."
             elif order["step"] == "begin":
                 outcome = self._begin(order["fault"], order["name"], order["node"])
             else:
                 outcome, error = self._end(order["fault"])
         except OSError as failure:
-            error = f"What is to be undone could not be noted: {failure}."
+            error = (
+                f"The file that lists what `splitbrain clean` has to undo could not be written: {failure}."
+            )
         self._reports.put({"ticket": order["ticket"], "outcome": outcome, "error": error})
 
     def _begin(self, fault: str, name: str, node: str) -> dict[str, Any]:

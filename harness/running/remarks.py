@@ -58,7 +58,7 @@ def _of_witness(violation: Violation, history: History, endpoints: Mapping[str, 
     for node, calls in by_node.items():
         shown = calls if len(calls) <= POSITIONS_SHOWN else [*calls[:POSITIONS_SHOWN], "others"]
         parts.append(f"{listed(shown)} went to {endpoints[node]} ({node})")
-    return f"Of the operations that prove it, {'; '.join(parts)}." if parts else ""
+    return f"Of the operations that prove the violation, {'; '.join(parts)}." if parts else ""
 
 
 def _stale_call(evidence: Mapping[str, Any]) -> int | None:

@@ -98,7 +98,7 @@ class Task:
                 seed=number,
                 started="",
                 verdict="unknown",
-                reason=f"The run was lost to {internal_error(error)}. Please report that.",
+                reason=f"The run has no result because of {internal_error(error)}. Please report that.",
                 causes=(Cause.HARNESS_ERROR.value,),
             )
 

@@ -93,7 +93,8 @@ class EndpointRoles(RoleSource):
 
         if not issubclass(self.system, Servers) or compose_files(self.system):
             raise UsageError(
-                f"--at needs an adapter, such as postgresql or your own, and {self.system.name} is none."
+                f"--at needs an adapter, such as postgresql or your own, and {self.system.name} is not an "
+                "adapter."
             )
         if on not in (None, LOCAL):
             raise UsageError("A running system is tested from this machine, so leave out --on and --host.")

@@ -252,7 +252,9 @@ class _Other:
         assert self._process.stdout is not None
         line = self._process.stdout.readline()
         if not line:
-            raise HarnessError("The process that repeats runs died during a run.")
+            raise HarnessError(
+                "The process that repeats a simulation, to check that it is deterministic, died during a run."
+            )
         answer = json.loads(line)
         if "error" in answer:
             raise HarnessError(f"A run could not be repeated in another process: {answer['error']}")
@@ -268,7 +270,10 @@ class _Other:
             self._process.stdin.write(json.dumps(document) + "\n")
             self._process.stdin.flush()
         except BrokenPipeError as error:
-            raise HarnessError("The process that repeats runs died before the run began.") from error
+            raise HarnessError(
+                "The process that repeats a simulation, to check that it is deterministic, died before the "
+                "run began."
+            ) from error
 
 
 @collection_rare()

@@ -130,7 +130,8 @@ class Database:
         """Raise `UndecidedError` unless the server is still shown to be no replica."""
         if self._inspect_role(self.primary.admin).is_refused:
             raise UndecidedError(
-                f"{self.primary.endpoint} is no longer shown to be a primary, so we write no more."
+                f"{self.primary.endpoint} is no longer shown to be a primary, so the test has stopped "
+                "writing to it."
             )
         self._role_asked = time.monotonic()
 
@@ -228,8 +229,10 @@ class Database:
         refusals = {level: primary.refusal(level, self.table, [read]) for level in engine.levels}
         working = [level for level in engine.levels if not refusals[level]]
         if not working:
-            raise UsageError(f"{primary.endpoint} refuses every level: {[*refusals.values()][-1]}.")
-        self.remarks += [f"{level} was left out: {why}." for level, why in refusals.items() if why]
+            raise UsageError(f"{primary.endpoint} refuses every isolation level: {[*refusals.values()][-1]}.")
+        self.remarks += [
+            f"The isolation level {level} was left out: {why}." for level, why in refusals.items() if why
+        ]
         self.levels = {level: self._on_replica(level, working) for level in working}
         seen = FINAL_READS[0].result(primary.sessions[0].run(read))
         primary.sessions[0].roll_back(probe(self.table))
@@ -253,7 +256,9 @@ class Database:
             refusal = self.replica.refusal(weaker, self.table, [FINAL_READS[0].sql(self.table)])
             if not refusal:
                 self.remarks += (
-                    [f"Beside {level}, readers on the replica use {weaker}: {why}."] if why else []
+                    [f"While the primary is tested at {level}, readers on the replica use {weaker}: {why}."]
+                    if why
+                    else []
                 )
                 return weaker
             why = why or refusal
@@ -284,7 +289,7 @@ class Database:
         if self.engine.limit_waits:
             why = refusal(self.engine.limit_waits.format(milliseconds=1000, seconds=MIN_LOCK_SECONDS))
             self._limits_waits = not why
-            self.remarks += [f"Waits for locks are not limited: {why}."] if why else []
+            self.remarks += [f"The database refused a timeout for locks: {why}."] if why else []
 
     def drop_tables(self) -> None:
         """Drop our tables, over a new connection if the old one is lost.

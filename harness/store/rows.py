@@ -103,11 +103,11 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
         record = _read(directory, "run.json", _RECORD)
         verdict = _verdict(directory)
     except FileNotFoundError:
-        return _damaged(directory, "It has no run.json."), {}
+        return _damaged(directory, "The run's folder has no run.json."), {}
     except UsageError as error:
         return _damaged(directory, str(error)), {}
     except (OSError, DecodeError, UnicodeDecodeError) as error:
-        return _damaged(directory, f"Its run.json or verdict.json can't be read: {error}."), {}
+        return _damaged(directory, f"The run's run.json or verdict.json can't be read: {error}."), {}
     spec = record.spec
     faults = Counter(
         (each.fault, str((each.triggered_by or {}).get("effect", PLANNED)))
@@ -135,8 +135,13 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     }
     if verdict is None:
         if directory.is_going_on():
-            return {**row, "verdict": "running", "kinds": "", "reason": "It is still in progress."}, faults
-        reason = "It ended before it was checked; `splitbrain report` checks it."
+            return {
+                **row,
+                "verdict": "running",
+                "kinds": "",
+                "reason": "The run is still in progress.",
+            }, faults
+        reason = "The run ended before it was checked; `splitbrain report` checks it."
         return {**row, "verdict": "unknown", "kinds": "", "reason": reason}, faults
     missed = not all(each.held for each in verdict.requirements)
     word = "unknown"

@@ -43,7 +43,7 @@ def only_for_projects(setting: str, system: str) -> UsageError:
     """Return the error for one of the `PROJECT_OPTIONS` with another kind of system."""
     with_at = "" if setting == WITHOUT else "; a running system takes it with --at"
     return UsageError(
-        f"{setting.replace('server.', '--')} is for a compose file, and {system} is none{with_at}."
+        f"{setting.replace('server.', '--')} is for a compose file, and {system} is not one{with_at}."
     )
 
 

@@ -259,7 +259,8 @@ class DiskSteps(Steps):
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:
         return [
-            f"{experiment.fault} shows {kind} at any moment, so a step that has {kind} need not be its cause."
+            f"{experiment.fault} shows {kind} at any moment, so the disk calls listed with that violation "
+            "need not be its cause."
             for experiment in experiments
             if experiment.group == CONTROL
             for kind in sorted({found.kind for found in experiment.found})

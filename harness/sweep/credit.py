@@ -125,8 +125,8 @@ def doubts_on_rivals(experiments: Sequence[Experiment]) -> Iterator[str]:
     for (operation, rival), own in pairs.items():
         if all(experiment.result is Result.OK and experiment.rival_failed for experiment in own):
             yield (
-                f"The rival {rival} failed at every step of {operation}, so the two never raced. See that "
-                "each node serves it, and switch off whatever limits the rate of requests."
+                f"The competing operation {rival} failed at every step of {operation}, so the two never "
+                "raced. See that each node serves it, and switch off whatever limits the rate of requests."
             )
 
 
@@ -135,14 +135,18 @@ def caveats_on(experiments: Sequence[Experiment]) -> Iterator[str]:
     passed = [experiment for experiment in experiments if experiment.result is Result.OK]
     if count := sum(experiment.rival_failed for experiment in passed):
         yield (
-            f"In {count:,} of the trials that passed, the rival failed while the message was held. If a "
-            "lock that expires turned it away, sweep with the fault stall, and its seconds as --lease."
+            f"In {count:,} of the trials that passed, the competing operation failed while the message was "
+            "held. If a lock that expires turned it away, sweep with the fault stall, and its seconds as "
+            "--lease."
         )
     if lone := sorted({experiment.workers[0] for experiment in passed if len(set(experiment.workers)) == 1}):
-        yield f"At some steps only {' or '.join(lone)} took the work, so no other worker was struck there."
+        yield (
+            f"At some steps only {' or '.join(lone)} took the work, so no other worker was tested with a "
+            "fault at those steps."
+        )
     points = (script_of(experiment).faults[0].at for experiment in passed)
     for request in dict.fromkeys(point.kind for point in points if point.only == FOLLOWS_OPERATION):
         yield (
-            f"`{request}` also comes at rest, with the same reply, so its faults may have struck a periodic "
-            "task. To be sure, switch that task off."
+            f"`{request}` is also sent while no client is active, with the same reply, so its faults may "
+            "have struck a periodic task. To be sure, switch that task off."
         )

@@ -36,7 +36,10 @@ def read_declared(system: type, operations: Collection[str], others: Collection[
         UsageError: it is malformed.
     """
     where, sweeps = f"`sweeps` of {system.__name__}", getattr(system, "sweeps", {})
-    form = f'{where} must look like {{"order": (["cancel"], ["status"])}}: rivals, then what runs afterwards.'
+    form = (
+        f'{where} must look like {{"order": (["cancel"], ["status"])}}: for each operation, those that race '
+        "with it, then those that run afterwards."
+    )
 
     def names(given: Any, known: Collection[str]) -> tuple[str, ...]:
         if isinstance(given, str):

@@ -94,7 +94,10 @@ class MessageSteps(Steps):
         if self._calls.names:
             self._begin_baseline()
         if missing := self._calls.missing:
-            self.doubts.append(f"{listed(missing)} can't run alone again and again, and was not swept.")
+            self.doubts.append(
+                f"{listed(missing)} can't run alone again and again, as a sweep requires, so no fault was "
+                "injected at its messages."
+            )
 
     def load(self) -> tuple[Plan, float]:
         rate = min(self._rate, MAX_JOB_RATE) if self._has_jobs else self._rate
@@ -202,14 +205,17 @@ class MessageSteps(Steps):
         """Yield a sentence for each operation that was not seen to do its work."""
         for name in self._calls.names:
             if not any(scenario.steps for scenario in scenarios if scenario.way.operation == name):
-                yield f"No message of {name} was seen."
+                yield f"No message of {name} was seen, so the sweep injected no fault into that operation."
             elif refusal := self._survey.refusal_of(name):
                 yield (
                     f"{name} {refusal}, so perhaps only its refusal was swept. In the adapter's `sweeps`, "
                     "name the operations that have to run before it."
                 )
         if all([step.point.asker for step in scenario.steps] == [CLIENTS] for scenario in scenarios):
-            yield "Each operation was a single request, so there was no step inside it to try."
+            yield (
+                "Each operation was a single request, so there was no step inside it at which to inject a "
+                "fault."
+            )
 
     # Trying
 

@@ -157,10 +157,13 @@ def _doubts(sweep: Sweep, counts: Counter[Result], reported_kinds: set[str]) -> 
     elif not experiments and not sweep.steps.doubts:
         yield "The sweep saw no message or disk call at which it could inject these faults."
     if not experiments and sweep.failed_baseline:
-        yield f"The run without faults is {sweep.failed_baseline}."
+        yield f"To see why, look at the sweep's run without faults: {sweep.failed_baseline}."
     for found in {found.kind: found for found in sweep.grid.in_shared_runs}.values():
         if found.kind not in reported_kinds:
-            yield f"{found.kind} showed in {found.run}, among several trials, and in none of them alone."
+            yield (
+                f"The violation {found.kind} showed in {found.run}, where several faults were tried on one "
+                "cluster, but with none of them alone."
+            )
     lacking = [
         f"{counts[result]:,} {result}" for result in Result if counts[result] and result.startswith("not")
     ]
@@ -178,7 +181,7 @@ def _advice(sweep: Sweep, counts: Counter[Result]) -> str:
         behind_a_cache = (
             " If your server sends a message only sometimes, as behind a cache, make it send that each time."
         )
-        return "Add --resume to try them again." + behind_a_cache * bool(counts[Result.NOT_REACHED])
+        return "Add --resume to try those trials again." + behind_a_cache * bool(counts[Result.NOT_REACHED])
     complete = [f"{tier['tier']} ({tier['name']})" for tier in tiers if tier["done"] == tier["trials"]]
     done = "No group of faults has been tried at every step yet."
     if complete:

@@ -31,7 +31,10 @@ REPLAYS = "splitbrain_replays"
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("splitbrain", "simulation of distributed systems")
     group.addoption(
-        "--splitbrain-seeds", type=_positive, metavar="N", help="Seeds that each test with `simulator` runs."
+        "--splitbrain-seeds",
+        type=_positive,
+        metavar="N",
+        help="How many seeds to run for each test that uses the fixture `simulator`.",
     )
     group.addoption(
         "--splitbrain-replays", metavar="DIR", help="Where replay files of failing simulations go."

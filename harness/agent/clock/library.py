@@ -79,7 +79,9 @@ def fitted_to_kernel(vdso: bytes) -> bytes:
     """Return a substitute vDSO that calls this kernel's. Raises OSError if there can be none."""
     unknown = UNKNOWN_OFFSET.to_bytes(8, "little")
     if unknown not in vdso:
-        raise OSError("The compiler has left no place for the offset.")
+        raise OSError(
+            "The library for clock faults, as this host's C compiler built it, can't be fitted to the kernel."
+        )
     return vdso.replace(unknown, _kernel_clock_gettime().to_bytes(8, "little"))
 
 

@@ -82,7 +82,10 @@ class ServerLinks(Links):
             if "strike" in needs:
                 self._strikes = TcpStrikes(self._node)
         except OSError as error:
-            why = f"Packets can't be delayed or struck here ({str(error).removesuffix('.')}): {NEEDS}."
+            why = (
+                "Packets can't be delayed, or connections broken, on this host "
+                f"({str(error).removesuffix('.')}): {NEEDS}."
+            )
             raise LackError(why, NEED_THE_QUEUE) from None
 
     def open_tap(self, tell: Callable[[dict[str, Any]], None]) -> None:
@@ -115,7 +118,10 @@ class ServerLinks(Links):
         for link, policy in policies.items():
             needed = (self._firewall, not policy.waits or self._queue, not policy.strikes or self._strikes)
             if not all(needed):
-                raise OSError("The fault changes links in a way that its `asks` does not declare.")
+                raise OSError(
+                    "A custom fault tried to cut, delay or break network traffic, but the run was not set "
+                    "up for that. List what the fault needs in the attribute `asks` of its class."
+                )
             if policy.duplicate or (policy.waits and CLIENTS in link):
                 raise OSError(
                     "For a real server, packets can't be duplicated, and client traffic can't be delayed."

@@ -135,7 +135,9 @@ def _lock_devices() -> socket.socket:
         lock.bind("\0splitbrain-traffic-control")
     except OSError:
         lock.close()
-        raise OSError("Another run is using tc on this host.") from None
+        raise OSError(
+            "Another run is using tc on this host to slow down the network. Wait until that run has ended."
+        ) from None
     return lock
 
 

@@ -39,7 +39,9 @@ class Account:
             entry = pwd.getpwnam(name)
         except KeyError:
             if not self._mapped:
-                raise OSError(f"There is no user {name!r} to run the server as; change `user`.") from None
+                raise OSError(
+                    f"There is no user {name!r} to run the server as; change `user` in the adapter."
+                ) from None
             self._ids = (UNPRIVILEGED_ID, UNPRIVILEGED_ID)
         else:
             self._ids = (entry.pw_uid, entry.pw_gid)

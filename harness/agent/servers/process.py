@@ -228,7 +228,9 @@ class ServerProcess(NodeProcess):
         reasons = (
             misfit(file, self._config["environment"]) for file in itertools.islice(named, MAX_PROGRAMS_TRIED)
         )
-        usual = 'If it misses a file of yours, have the adapter upload that, as with `ship = ["bin"]`.'
+        usual = (
+            'If the server misses a file of yours, have the adapter upload that, as with `ship = ["bin"]`.'
+        )
         return f"\n{next(filter(None, reasons), usual)}"
 
     def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:
@@ -237,7 +239,10 @@ class ServerProcess(NodeProcess):
         self._failed = True
         command = f" Its command was:\n  {self.running}\n"
         if status == "exit status 0":
-            command += "The command has to stay in the foreground. A service of systemd can't be tested. "
+            command += (
+                "The server's start command has to stay in the foreground. A service of systemd can't be "
+                "tested. "
+            )
         told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
         sentence = f"{self.name} did not come up: {status}.{command}{told}{self._advice_on_uploads(log)}"
         return {"refused": {"sentence": sentence.replace(self._site.bundle, ""), "blame": "user"}}

@@ -87,7 +87,7 @@ def no_answer(where: str, why: str) -> HostFailure:
 def no_name(name: str) -> HostFailure:
     """Return the failure for a host name that does not resolve."""
     why = f"the host name {name} can't be resolved"
-    return HostFailure("name", why, "Correct it, or give it a HostName in ~/.ssh/config.")
+    return HostFailure("name", why, "Correct the host's name, or give it a HostName in ~/.ssh/config.")
 
 
 NO_ANSWER = (
@@ -116,7 +116,7 @@ def _read_host_key(said: str, name: str, command: str) -> HostFailure | None:
     fingerprint = keys[-1] if keys else "not shown"
     if "REVOKED HOST KEY" in said or " revoked by file " in said:
         why = f"the key of {name} is revoked: {fingerprint}. It may have been stolen"
-        return HostFailure("host key", why, "Give the host a new key.")
+        return HostFailure("host key", why, "Give the host a new SSH host key.")
     if problem := re.search(r"Error checking host key .*|Bad server host key.*", said):
         return HostFailure("host key", problem[0].strip(), f"Check that `{command}` works.")
     if "IDENTIFICATION HAS CHANGED" in said:

@@ -111,13 +111,13 @@ class Lack(NamedTuple):
             update = f"{manager} update && " if self.manager == "apt-get" else ""
             command = f"`{update}{manager} install {' '.join(self.packages)}`"
             advice.append(
-                f"Check what {command} does there."
+                f"Run {command} on the host to see why programs are still missing."
                 if may_install()
                 else f"Add --install, or run {command} there."
             )
         elif self.packages:
             advice.append(
-                f"It has neither apt nor dnf; install what Debian calls {', '.join(self.packages)}."
+                f"The host has neither apt nor dnf; install what Debian calls {', '.join(self.packages)}."
             )
         missing = ", ".join(dict.fromkeys(needed.programs[0] for needed in self.requirements))
         return HostFailure("not installed", missing, " ".join(advice))

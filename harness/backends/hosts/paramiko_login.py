@@ -108,7 +108,7 @@ def _check_host_key(key: paramiko.PKey, known: Sequence[KnownKey], config: SshCo
     name, fingerprint = config.named.name, f"{key.get_name()} {key.fingerprint}"
     if not _is_long(key, config):
         why = f"{name} has an RSA key of {key.get_bits()} bits, fewer than RequiredRSASize"
-        raise HostError(HostFailure("host key", why, "Give the host a longer key."))
+        raise HostError(HostFailure("host key", why, "Give the host a longer SSH host key."))
     if not known:
         raise HostError(unknown_key(name, fingerprint, shlex.join([*config.command, "true"])))
     if any(each.marker for each in known) or key.get_base64() not in (each.base64 for each in known):

@@ -125,7 +125,7 @@ def _address(config: SshConfig) -> str:
         if _has_ipv6(name):
             failure = _needs_ipv4(name)
         elif config.jump:
-            advice = "Give the address at which its nodes can be reached: address=IP."
+            advice = "Give the address at which the host's nodes can be reached: address=IP."
             failure = HostFailure("address", f"{name} can't be resolved from this machine", advice)
         elif getattr(error, "errno", None) == socket.EAI_AGAIN:
             failure = failure._replace(why=f"{name} can't be looked up at the moment", passing=True)

@@ -77,7 +77,9 @@ class CommandTransport:
                 advice = f"This machine may be overloaded. If it is only slow, set {time_limits.VARIABLE}."
                 return HostFailure("command", "it gave up waiting for this machine", advice, passing=True)
         return HostFailure(
-            "command", said.strip() or "it exited without a message", "The command must start a shell."
+            "command",
+            said.strip() or "it exited without a message",
+            "The command that connects to the host must start a shell.",
         )
 
     def close(self) -> None:

@@ -103,5 +103,8 @@ class Local(Placement):
         if self._ended:
             tail = self._log.read_text(encoding="utf-8", errors="replace").splitlines()[-5:]
             raise HarnessError(
-                with_log("The supervisor of the local cluster ended unexpectedly.", "\n".join(tail))
+                with_log(
+                    "The process that starts and stops the nodes on this machine ended unexpectedly.",
+                    "\n".join(tail),
+                )
             )

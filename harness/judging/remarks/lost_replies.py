@@ -122,7 +122,10 @@ def remarks_on_lost_replies(
         return [counted]
     named = [strike.describe() for strike in suspects[:MOST_NAMED]]
     return [
-        f"{counted} Those nearest to the violation lost {'; '.join(named)}. `shrink` finds out which matter."
+        (
+            f"{counted} The breaks nearest to the violation lost {'; '.join(named)}. `shrink` finds out "
+            "which matter."
+        )
     ]
 
 

@@ -103,7 +103,8 @@ class RunningMariaDB(MariaDB):
             inspection.found(REPLICA, role.harm)
         elif role == mysql_replicas.REPLICATES:
             inspection.remarks.append(
-                f"Nothing is written to {inspection.endpoint} while it is a replica. It lacks read_only."
+                f"Nothing is written to {inspection.endpoint} while it is a replica. Its setting read_only "
+                "is off, so it would not refuse writes."
             )
         mysql.inspect(ask, inspection)
         db.rollback()

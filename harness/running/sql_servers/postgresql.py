@@ -124,7 +124,7 @@ def inspect(ask: Ask, inspection: Inspection) -> bool:
     postgresql_dumps.inspect(ask, inspection)
     if avoided:
         inspection.remarks.append(
-            "Our tables are unlogged, so durability is not tested. Otherwise "
+            "The test's tables are unlogged, so durability is not tested. Otherwise "
             f"{' and '.join(avoided.values())}."
         )
     return bool(avoided)

@@ -149,7 +149,7 @@ class RealSearch:
         except Exception as error:
             if not progress.case_runs:
                 raise
-            progress.stuck = f"It met {internal_error(error)}. Please report that."
+            progress.stuck = f"The search met {internal_error(error)}. Please report that."
         finally:
             for process in self._running:
                 process.interrupt()

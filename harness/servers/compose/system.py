@@ -288,7 +288,10 @@ def _chosen_commands(
         )
     commands = [entry for entry in found if entry[1].startswith(f"{template}/")]
     if not any(kind_of(command) not in ("first", "eventually", "finally") for _, command in commands):
-        raise UsageError(f"The test template {template} needs a driver or an anytime_ command.")
+        raise UsageError(
+            f"The test template {template} needs a driver or an anytime_ command: its first_, eventually_ "
+            "and finally_ commands don't run during the faults."
+        )
     roles = {member.name: member.role for member in members}
     for node, command in commands:
         if is_starter(system.services[roles[node]], command):

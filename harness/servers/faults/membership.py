@@ -52,8 +52,8 @@ class ServerMembership(Fault):
         check_one_target(entry)
         if self.cut_off and (self.live or entry.target is not None):
             raise UsageError(
-                f"{entry.id}: `cut_off` asks the server that a partition has cut off; leave out `target` and "
-                "`live`."
+                f"{entry.id}: `cut_off` sends the membership change to the server that a partition has cut "
+                "off; leave out `target` and `live`."
             )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:

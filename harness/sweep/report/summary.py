@@ -172,7 +172,7 @@ def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
     race = _race_in(violation)
     if race is not None:
         race = race.abridged(MAX_RACE_LINES)
-        more = [f"The page has {plural(race.left_out, 'more message')}."] if race.left_out else []
+        more = [f"The HTML report shows {plural(race.left_out, 'more message')}."] if race.left_out else []
         rows = render_race(race, width - len(GAP))
         if len(rows) > MAX_RACE_ROWS:
             rows = render_race(race, width - len(GAP), is_narrow=True)
@@ -191,7 +191,10 @@ def _cause_in_words(violation: Mapping[str, Any]) -> str:
         fault += f", with the rival {cause['rival']}"
     if cause["was_alone"]:
         return f"On a fresh cluster, this violation was caused by {fault}."
-    return f"It showed on a shared cluster after {fault}. That has not been tried alone."
+    return (
+        f"This violation showed after {fault}, on a cluster that other trials had used too. That fault has "
+        "not been tried alone."
+    )
 
 
 def _race_in(violation: Mapping[str, Any]) -> Race | None:

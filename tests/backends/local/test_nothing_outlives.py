@@ -136,7 +136,7 @@ def test_nothing_is_left_after_the_supervisor_was_killed_while_a_node_was_stoppe
     harness.do(Pause("n2"))
     harness.cluster.placement.supervisor.kill()
     wait_until_gone(pids, ports)
-    with pytest.raises(HarnessError, match="supervisor of the local cluster ended"):
+    with pytest.raises(HarnessError, match="stops the nodes on this machine ended"):
         harness.cluster.poll(harness.cluster.now() + 10**10)
     harness.cluster.close()
     assert not harness.cluster.placement.archive.exists()
