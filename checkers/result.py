@@ -61,10 +61,12 @@ def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
     if valid is True or caller.startswith("splitbrain."):
         return True
     said = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
-    advice = f"To ask without failing, write `{field_name} is True`."
+    advice = f"To test the verdict without raising this error, write `{field_name} is True`."
     if "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ:
         raise AssertionError(f"{said}\n{advice}")
-    warnings.warn(f"This counts as true, although it is {said} Write `{field_name} is True`.", stacklevel=3)
+    warnings.warn(
+        f"This result counts as true, although it is {said} Write `{field_name} is True`.", stacklevel=3
+    )
     return True
 
 

@@ -32,7 +32,10 @@ def is_named_like_state(path: str) -> bool:
 
 def question_about_state(path: str) -> Question:
     """Return the question about a field that may say what was stored."""
-    advice = f"If {path} tells what was stored, state that with --initial, or log it as operations."
+    advice = (
+        f"If the log's field {path} holds the database's contents, give the starting value with"
+        " --initial, or log the contents as operations."
+    )
     return Question(path, Choice(ignored=(path,)), (), is_required=True, advice=advice)
 
 

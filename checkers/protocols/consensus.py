@@ -74,7 +74,9 @@ class Consensus(Promise):
     def unjudged(self, run: Run) -> str:
         if next(run.known("proposed"), None) is not None:
             return ""
-        return "No node noted 'proposed', so the chosen values were not compared with the proposals."
+        return (
+            "No node reported a 'proposed' event, so the chosen values were not compared with the proposals."
+        )
 
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:

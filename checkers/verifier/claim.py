@@ -224,7 +224,7 @@ def refuted_key(
         raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
     own = group(claim, operations).get(key)
     if own is None:
-        raise RejectedError(f"The history has no operation on key {shown}.")
+        raise RejectedError(f"The history has no operation on key {shown}, which the certificate names.")
     return claim.of_key(key), own
 
 

@@ -134,7 +134,8 @@ def _completed(tasks: Mapping[int, Task], position: Any, *kinds: str) -> Task:
         or not found.steps[0].kind.startswith(kinds)
     ):
         raise RejectedError(
-            f"There is no completed operation of the right kind at position {show(position)}."
+            f"There is no completed operation of the right kind at position {show(position)}, which"
+            " the certificate cites."
         )
     return found
 

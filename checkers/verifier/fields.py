@@ -46,7 +46,9 @@ def cited_operations(certificate: Mapping[str, Any], operations: Iterable[Operat
     wanted = dict.fromkeys(positions(certificate, "operations"))
     found = {operation.invoke: operation for operation in operations if operation.invoke in wanted}
     for position in wanted.keys() - found.keys():
-        raise RejectedError(f"The history has no operation at position {show(position)}.")
+        raise RejectedError(
+            f"The history has no operation at position {show(position)}, which the certificate cites."
+        )
     return [found[position] for position in wanted]
 
 

@@ -68,7 +68,7 @@ def _replay_all(
     keys = _keys(claim, history)
     for key, (shown, order) in orders.items():
         if key not in keys:
-            raise RejectedError(f"The history has no operation on key {shown}.")
+            raise RejectedError(f"The history has no operation on key {shown}, which the certificate names.")
         _replay(
             claim.of_key(key), keys[key], order, f"order of key {shown}" if claim.keyed else "order", budget
         )
@@ -111,15 +111,21 @@ def _orders(certificate: Mapping[str, Any]) -> dict[Hashable, tuple[str, list[in
     orders: dict[Hashable, tuple[str, list[int]]] = {}
     for entry in entries(certificate, "keys"):
         if not isinstance(entry, dict) or "key" not in entry:
-            raise RejectedError(f"Each entry of `keys` must be an object with a `key`, not {show(entry)}.")
+            raise RejectedError(
+                f"Each entry of the certificate's `keys` must be an object with a `key`, not {show(entry)}."
+            )
         order = entry.get("order")
         if not isinstance(order, list) or not all(type(position) is int for position in order):
-            raise RejectedError(f"The `order` of key {show(entry['key'])} must be a list of positions.")
+            raise RejectedError(
+                f"The certificate's `order` of key {show(entry['key'])} must be a list of positions."
+            )
         if not certificate["keyed"] and entry["key"] is not None:
             raise RejectedError(f"With `keyed: false` the only key must be null, not {show(entry['key'])}.")
         key = identity(entry["key"])
         if key in orders:
-            raise RejectedError(f"The key {show(entry['key'])} has two orders.")
+            raise RejectedError(
+                f"The key {show(entry['key'])} has two orders in the certificate, which must give only one."
+            )
         orders[key] = (show(entry["key"]), order)
     return orders
 
@@ -129,18 +135,21 @@ def _replay(claim: Claim, rows: Mapping[int, Row], order: Sequence[int], name: s
     if not placed <= rows.keys():
         position = next(each for each in order if each not in rows)
         raise RejectedError(
-            f"The {name} refers to position {show(position)}, where the history has no "
+            f"The certificate's {name} refers to position {show(position)}, where the history has no "
             f"operation{' on that key' * claim.keyed}."
         )
     if len(placed) < len(order):
         ((twice, _),) = Counter(order).most_common(1)
-        raise RejectedError(f"The {name} holds {describe(rows[twice])} twice.")
+        raise RejectedError(
+            f"The certificate's {name} holds {describe(rows[twice])} twice. That is a mistake in"
+            " the certificate, not in the history."
+        )
     for position, row in rows.items():
         if position in placed:
             if claim.void(row):
-                raise RejectedError(f"The {name} holds {describe(row)}, which failed.")
+                raise RejectedError(f"The certificate's {name} holds {describe(row)}, which failed.")
         elif claim.completed(row):
-            raise RejectedError(f"The {name} leaves out {describe(row)}, which completed.")
+            raise RejectedError(f"The certificate's {name} leaves out {describe(row)}, which completed.")
     ordered = [rows[position] for position in order]
     _respect_real_time(claim, ordered, name)
     steps = [claim.steps(row) for row in ordered]
@@ -151,7 +160,7 @@ def _replay(claim: Claim, rows: Mapping[int, Row], order: Sequence[int], name: s
         found = [held[numbers[step.register]] for step in some]
         if not advance(some, held, numbers, budget):
             shown = ", ".join(show(reveal(value)) for value in found[:REGISTERS_SHOWN])
-            raise RejectedError(f"In the {name}, {describe(row)} is illegal: it finds {shown}.")
+            raise RejectedError(f"In the certificate's {name}, {describe(row)} is illegal: it finds {shown}.")
 
 
 def _respect_real_time(claim: Claim, ordered: Sequence[Row], name: str) -> None:
@@ -160,7 +169,7 @@ def _respect_real_time(claim: Claim, ordered: Sequence[Row], name: str) -> None:
     for row in reversed(ordered):
         if earliest is not None and earliest.complete < row.invoke:
             raise RejectedError(
-                f"The {name} places {describe(row)} before {describe(earliest)},"
+                f"The certificate's {name} places {describe(row)} before {describe(earliest)},"
                 " which had returned when it was invoked."
             )
         # An operation of unknown outcome has no return that others would have to respect.
@@ -187,7 +196,8 @@ def _respect_versions(history: History, ordered: Sequence[Row], budget: Budget) 
             highest, position = overwritten.get(register, (version, 0))
             if version < highest:
                 raise RejectedError(
-                    f"The order contradicts the versions of {show(action[1])}: {describe(row)} has version"
+                    f"The certificate's order contradicts the versions of {show(action[1])}:"
+                    f" {describe(row)} has version"
                     f" {version:g}, and follows version {highest:g} at position {position}."
                 )
             current[register] = max(current.get(register, (version, row.invoke)), (version, row.invoke))

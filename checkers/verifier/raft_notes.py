@@ -66,7 +66,9 @@ def verify_violation(
         where += ", ..." if len(cited) > NOTES_SHOWN else ""
         raise RejectedError(f"The cited notes ({where}) do not violate {NAMES[rule]}.")
     return Verification(
-        holds=True, reason=f"The notes violate {NAMES[rule]}: {contradiction}.", checked=len(cited)
+        holds=True,
+        reason=f"The events that the nodes reported violate {NAMES[rule]}: {contradiction}.",
+        checked=len(cited),
     )
 
 
@@ -88,12 +90,12 @@ def verify_held(
         raise RejectedError("The certificate's `leaders` must be an object.")
     everything = [note for own in notes.values() for note in own]
     if not everything:
-        raise RejectedError("The run has no notes, so nothing was tested.")
+        raise RejectedError("The run has no notes (events that its nodes report), so nothing was tested.")
     clusters = _clusters(notes)
     for rule in RULES:
         contradiction = _contradiction(rule, everything, clusters, budget)
         if contradiction is not None:
-            raise RejectedError(f"The notes violate {NAMES[rule]}: {contradiction}.")
+            raise RejectedError(f"The events that the nodes reported violate {NAMES[rule]}: {contradiction}.")
     for node in sorted({*leaders, *notes}):
         led = sorted({term for term, _, _ in _leaders(notes.get(node, ())) if node in clusters})
         if led != leaders.get(node, []):

@@ -154,7 +154,10 @@ def _prices(certificate: Mapping[str, Any], tasks: Sequence[Task]) -> dict[int, 
                 f"Position {show(position)} has a price, but no indeterminate operation was kept there."
             )
         if position in prices:
-            raise RejectedError(f"Position {show(position)} has two prices.")
+            raise RejectedError(
+                f"Position {show(position)} has two prices. The certificate's `prices` may list"
+                " each operation only once."
+            )
         prices[position] = price
     return prices
 
@@ -177,7 +180,9 @@ def _remaining(
             )
         if position not in known:
             on_key = f" on key {show(certificate['key'])}" if claim.keyed else ""
-            raise RejectedError(f"There is no operation{on_key} at position {show(position)}.")
+            raise RejectedError(
+                f"There is no operation{on_key} at position {show(position)}, which the certificate cites."
+            )
         if position in remaining:
             raise RejectedError(f"The certificate lists {describe(known[position])} twice.")
         operation = known[position]

@@ -106,7 +106,9 @@ def _found(
     claim: Claim, known: Mapping[int, Operation], position: Any, weights: Mapping[str, int]
 ) -> _Amount:
     if type(position) is not int or position not in known:
-        raise RejectedError(f"There is no operation at position {show(position)}.")
+        raise RejectedError(
+            f"There is no operation at position {show(position)}, which the certificate cites."
+        )
     read = task(claim, known[position])
     if read.complete is None or [step.kind for step in read.steps] != ["balances"]:
         raise RejectedError(f"The certificate names {describe(known[position])}, which found no balances.")

@@ -66,7 +66,7 @@ def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Re
         left = f"{counted(len(missing), 'acknowledged element')} never came out"
         return Report(anomalies, untested=f"{left}, and the queue was not drained afterwards")
     summary = f"{len(acknowledged) - len(missing):,} of {counted(len(acknowledged), 'acknowledged element')}"
-    rest = " Dequeues without an answer may have taken the others." if missing else ""
+    rest = " Dequeues without an answer may have taken the missing elements." if missing else ""
     return Report(anomalies, f"{summary} were dequeued, and no unknown element appeared.{rest}")
 
 

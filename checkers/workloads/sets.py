@@ -67,7 +67,8 @@ def check_set(subject: Subject, *, allows_lateness: bool = True) -> Report:
         values = [known[each].value for each in known if each in stale]
         lacked = f"{counted(len(values), 'element')}: {some_of(values)}"
         summary += (
-            f" Some were late: the final reads had to be repeated, and earlier reads lacked {lacked}."
+            " Some elements were late: the final reads had to be repeated, and earlier"
+            f" reads lacked {lacked}."
             if late
             else f" Earlier reads, which may be stale, lacked {lacked}."
         )

@@ -136,7 +136,9 @@ def names_in(options: CheckOptions) -> Names:
         try:
             reading = parse_reading(options.reading)
         except ValueError as error:
-            raise UsageError(f"The stored reading is malformed: {error}.") from error
+            raise UsageError(
+                f"The saved description of the log's fields (--reading) is malformed: {error}."
+            ) from error
     return Names(joined(options.fields), dict(options.words), options.ignore, options.null, reading)
 
 

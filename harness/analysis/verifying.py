@@ -87,7 +87,8 @@ def verify(
         if certificate.get("model") not in tuple(MODELS):
             raise UsageError(
                 f"The certificate is for the model {show(certificate.get('model'))}, and `verify` has only"
-                f" {', '.join(MODELS)}."
+                f" these built-in models: {', '.join(MODELS)}. So the verdict is neither"
+                " confirmed nor refuted."
             )
         difference = None if run is None else differing_assumption(certificate, _recorded(RunDirectory(run)))
         if difference is not None:

@@ -62,4 +62,4 @@ def _about_hosts(tests: Sequence[Test]) -> Iterator[str]:
     if wrong := {name: failure for name, failure in failures.items() if not failure.passing}:
         raise refuse(wrong)
     yield from (f"{name}: {failure}" for name, failure in failures.items())
-    yield "No host was logged in to. `splitbrain hosts check` tries that."
+    yield "This dry run did not log in to the SSH hosts. To test them, run `splitbrain hosts check`."

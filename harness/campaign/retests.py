@@ -138,7 +138,7 @@ def _simulated(store: Path, due: Retest, night: Night) -> Night:
     kept, run = keep_case(case, store, datetime.now(UTC), repeats=str(finding.replay))
     if kept.valid is not False:
         raise HarnessError(
-            "Its replay failed once, and passed when it was repeated: a node is not deterministic."
+            "The finding's replay failed once, and passed when it was repeated: a node is not deterministic."
         )
     showed = fingerprint(finding.system, kept.to_json()["violations"]).id
     if showed == finding.id and not regression.shown.same and finding.replay.parent == store / SMALLEST:
@@ -170,7 +170,8 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
     spec = read_record(RunDirectory(run)).spec
     if due.tests and not any(_is_within(spec, test) for test in due.tests):
         raise UsageError(
-            "It was not replayed, because no test of this campaign uses the same code, backend, hosts and "
+            "The finding was not replayed, because no test of this campaign uses the same code,"
+            " backend, hosts and "
             "URLs as the run that failed."
         )
     night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
@@ -239,10 +240,12 @@ def _failed(
     night = replace(night, showed=tuple(showed), where=f"{run.path.parent.name}/{run.path.name}")
     if finding.kind not in kinds:
         return replace(
-            night, change="not replayed", reason=f"Its replay now fails in another way: {showed[0]}."
+            night,
+            change="not replayed",
+            reason=f"The finding's replay now fails in another way: {showed[0]}.",
         )
     return replace(
         night,
         change=failing_change(finding),
-        reason="The test that found it was run again, and the bug recurred.",
+        reason="The test that produced this finding was run again, and the bug recurred.",
     )

@@ -43,7 +43,9 @@ if TYPE_CHECKING:
     metavar="REV",
     help="A revision that doesn't have the failure [default: the last tag, or else the first commit].",
 )
-@click.option("--bad", default="HEAD", metavar="REV", help="A later revision that has it.")
+@click.option(
+    "--bad", default="HEAD", metavar="REV", help="A later revision than --good, which has the failure."
+)
 @build_option
 @time_option("Time limit in seconds [default: 600, on real processes 1800].")
 @click.option(
@@ -132,7 +134,7 @@ def _failure(name: str, store: Path) -> tuple[Path, Finding | None]:
     if path.exists():
         return (path.parent if path.name == RUN else path), None
     if name.endswith(".json") or "/" in name:
-        raise UsageError(f"{name} does not exist.")
+        raise UsageError(f"{name} does not exist. Name a finding, a run directory or a replay file.")
     if not store.is_dir():
         raise UsageError(
             f"{name} is not a file, and there is no store {store} to look it up in as a finding."

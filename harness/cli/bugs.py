@@ -52,7 +52,11 @@ def _fault_sets(
 
 @click.command(cls=OptionsByTopic)
 @click.argument("systems", nargs=-1, metavar="[SYSTEM]...")
-@click.option("--matrix", is_flag=True, help="Search for each bug, and show which are found and how soon.")
+@click.option(
+    "--matrix",
+    is_flag=True,
+    help="Search for each deliberately planted bug, and show which are found and how soon.",
+)
 @names_option("--bug", "only", "Search only for this bug. Repeatable.")
 @click.option(
     "--on",

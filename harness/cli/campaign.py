@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     type=BUDGET,
     default=HOST_WAIT_SECONDS,
     metavar="S",
-    help="Seconds to wait for an SSH host that is away.",
+    help="Seconds to wait for an SSH host that can't be reached.",
 )
 @click.option(
     "--new-baseline",

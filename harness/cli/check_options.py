@@ -74,7 +74,7 @@ reading_options = all_of(
         "file_format",
         type=click.Choice(CHOICES["format"]),
         default="auto",
-        help="The format of the files.",
+        help="The format of the history files.",
     ),
     click.option(
         "--reading",
@@ -119,7 +119,11 @@ reading_options = all_of(
         metavar="WORD",
         help='The word that the file uses for no value, such as "not found" or -1 [default: null].',
     ),
-    _choice("--keyed", "Whether a value [k v] means the value v of the key k.", default="auto"),
+    _choice(
+        "--keyed",
+        "Whether a pair [k v] in the history means key k and value v, as in Jepsen's tests of many keys.",
+        default="auto",
+    ),
 )
 check_options = all_of(
     reading_options,

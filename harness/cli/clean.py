@@ -166,7 +166,10 @@ def _remove_data(record: UndoRecord, report: _Report) -> None:
         )
     else:
         record.has_data = False
-        unchecked = f"The adapter was told to remove {where}; without `guest_names`, that can't be checked."
+        unchecked = (
+            f"The adapter was told to remove {where}; without `guest_names`, that can't be checked. See"
+            " for yourself that the data is gone."
+        )
         gone = f"Removed {where}." if removal.was_found else f"{where} is gone."
         report.done.append(gone if removal.is_checked else unchecked)
     record.save()

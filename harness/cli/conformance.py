@@ -19,7 +19,9 @@ MARKS = {True: "ok", False: "FAILED", None: "skipped"}
 
 @click.command()
 @click.argument("system")
-@click.option("--runs", type=click.IntRange(min=1), default=6, help="Runs to simulate.")
+@click.option(
+    "--runs", type=click.IntRange(min=1), default=6, help="How many simulated runs to test the program with."
+)
 @json_option
 def conformance(system: str, runs: int, *, json_output: bool) -> int:
     """Check that SYSTEM (./program, or ./file.py:Class) follows the lockstep protocol.

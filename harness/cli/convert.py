@@ -53,7 +53,8 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         click.echo(sentence)
     if out.suffix == ".edn" and history.unapplied:
         click.echo(
-            "A cas that compared unequal is a :fail there, so a violation that rests on one is hidden."
+            "A compare-and-set that found another value becomes a plain :fail in the EDN file, so"
+            " a violation that rests on one is hidden."
         )
     tested = history.tested
     if tested is not None:

@@ -85,7 +85,13 @@ MAX_UNDECIDED_KEPT = 3
     help="Maximum number of runs.",
 )
 @time_option("Time limit in seconds [default without --runs: 60, on processes 300, more after an outage].")
-@click.option("--seed", "first", type=click.IntRange(min=0), default=0, help="The first seed.")
+@click.option(
+    "--seed",
+    "first",
+    type=click.IntRange(min=0),
+    default=0,
+    help="The random seed with which the search begins.",
+)
 @click.option(
     "--jobs",
     type=JOBS,
@@ -166,7 +172,9 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     if options["hosts"]:
         options["on"] = options["on"] or SSH
         if is_simulated(options["on"]):
-            raise UsageError("--on sim takes no hosts.")
+            raise UsageError(
+                "--on sim takes no hosts. A simulation runs on this machine, so leave the hosts out."
+            )
     say_if_no_revision(registry.find("systems", options["system"]).value)
     if options["sweep"]:
         return explore_sweep(store, options, json_output=json_output)

@@ -112,7 +112,13 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 
 @findings.command()
 @click.argument("name", metavar="ID")
-@click.option("--until", callback=_day, required=True, metavar="DATE", help="The last day, like 2027-01-31.")
+@click.option(
+    "--until",
+    callback=_day,
+    required=True,
+    metavar="DATE",
+    help="The last day on which the finding counts as known, such as 2027-01-31.",
+)
 @click.option(
     "--why", default="", show_default=False, metavar="TEXT", help="A note, such as a ticket number."
 )
@@ -126,7 +132,9 @@ def known(name: str, store: Path, *, until: date, why: str, in_repository: bool 
 
 @findings.command()
 @click.argument("name", metavar="ID")
-@click.option("--by", "revision", required=True, metavar="REV", help="The commit that fixed it.")
+@click.option(
+    "--by", "revision", required=True, metavar="REV", help="The commit that fixed the finding's bug."
+)
 @in_repository_option
 @store_option
 def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False) -> None:
@@ -149,7 +157,7 @@ def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False)
     callback=moment,
     required=True,
     metavar="WHEN",
-    help="When the test began: a date, or such as 2h.",
+    help="When the test began, as a date or as an age: 2h means two hours ago.",
 )
 @store_option
 def excuse(code: int, store: Path, *, since: str) -> int:

@@ -239,7 +239,7 @@ HELP_ALL = click.Option(
     is_eager=True,
     expose_value=False,
     callback=_print_all_help,
-    help="Show the whole help, with all that this leaves out.",
+    help="Show the whole help instead of this short version.",
 )
 
 

@@ -104,7 +104,7 @@ def _describe_workload(name: str, *, json_output: bool) -> None:
         emit(json.dumps({**about, "options": options, "takes": KINDS}))
         return
     lines = [f"{workload.name}: {workload.summary}"]
-    lines += [f"It can't show {workload.cannot_show}."] if workload.cannot_show else []
+    lines += [f"This workload can't show {workload.cannot_show}."] if workload.cannot_show else []
     lines += ["", "Options, for --workload-option NAME=VALUE:"]
     lines += [f"  {option}={json.dumps(value)}" for option, value in options.items()]
     lines += ["  takes=KIND,...  or all [default: what the system declares]"]

@@ -28,14 +28,22 @@ def maelstrom() -> None:
 @maelstrom.command()
 @click.argument("arguments", nargs=-1, metavar="[-- ARGUMENTS]")
 @click.option("--bin", "program", required=True, metavar="FILE", help="The executable that each node runs.")
-@click.option("-w", "--workload", default="lin-kv", metavar="NAME", help="What clients do.")
+@click.option(
+    "-w",
+    "--workload",
+    default="lin-kv",
+    metavar="NAME",
+    help="The workload: which requests the clients send.",
+)
 @click.option("--node-count", type=POSITIVE, metavar="N", help="How many nodes  [default: 5]")
 @click.option(
     "--nodes",
     metavar="NAME,...",
     help="Start a node for each name. Whatever the names, the nodes are called n0, n1, ...",
 )
-@click.option("--concurrency", default="1n", metavar="N", help="Clients; 2n is two per node.")
+@click.option(
+    "--concurrency", default="1n", metavar="N", help="How many clients send requests; 2n is two per node."
+)
 @click.option(
     "--time-limit",
     type=SECONDS,
@@ -57,19 +65,27 @@ def maelstrom() -> None:
     "--consistency-models", metavar="NAME,...", help="The models to check  [default: strict-serializable]"
 )
 @click.option("--availability", metavar="SHARE|total", help="The share of requests that must succeed.")
-@click.option("--key-count", type=POSITIVE, metavar="N", help="Keys in use at a time.")
+@click.option("--key-count", type=POSITIVE, metavar="N", help="How many keys the clients use at a time.")
 @click.option(
     "--max-txn-length", type=POSITIVE, metavar="N", help="Most operations in a transaction  [default: 32]"
 )
 @click.option("--max-writes-per-key", type=POSITIVE, metavar="N", help="Most writes of a key  [default: 256]")
-@click.option("--test-count", type=POSITIVE, default=1, metavar="N", help="Runs to make; stops at a failure.")
+@click.option(
+    "--test-count",
+    type=POSITIVE,
+    default=1,
+    metavar="N",
+    help="How many times to run the test. Stops at the first run that fails.",
+)
 @click.option("--log-stderr", is_flag=True, expose_value=False, help="Ignored: logs are always kept.")
 @click.option("--log-net-send", "--log-net-recv", is_flag=True, expose_value=False, help="Ignored.")
 @click.option(
     "--require", metavar="LIST", help='Bounds, such as "messages-per-operation<=30,stable-max<=1s".'
 )
 @click.option("--setting", "settings", multiple=True, metavar="NAME=VALUE", help="As for `splitbrain run`.")
-@click.option("--seed", type=COUNT, metavar="N", help="Seed of operations and faults.")
+@click.option(
+    "--seed", type=COUNT, metavar="N", help="The random seed that chooses the operations and faults."
+)
 @store_option
 @json_option
 def test(store: Path, *, json_output: bool, **flags: Any) -> int:

@@ -29,12 +29,16 @@ from .run_flags import run_flag
     metavar="N",
     help=("Runs for each mutant, which is your code with one small mistake."),
 )
-@time_option("Time limit per mutant, in seconds.", default=120)
+@time_option("Seconds to search for each planted mistake.", default=120)
 @click.option(
     "--only", multiple=True, metavar="TEXT", help="Mutate files or methods whose name contains TEXT."
 )
-@click.option("--sample", type=WholeNumber(1), metavar="N", help="Test a fixed sample of N mutants.")
-@click.option("--list", "listing", is_flag=True, help="List the mutants and run nothing.")
+@click.option(
+    "--sample", type=WholeNumber(1), metavar="N", help="Test a fixed sample of N of the planted mistakes."
+)
+@click.option(
+    "--list", "listing", is_flag=True, help="List the small mistakes that would be planted, and run nothing."
+)
 @jobs_option
 @click.option("--nodes", metavar="N|ROLE=N,...", help="How many nodes [default: varied].")
 @click.option("--workload", help="The workload [default: all of the system's].")

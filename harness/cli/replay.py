@@ -76,12 +76,14 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 @click.option("--kind", metavar="K", help="The kind of violation to search for [default: RUN's first].")
 @time_option("Seconds to search [default: 25 for FILE, 60 for RUN].")
 @click.option("--output", type=PATH, help="Record the failing run in this replay file.")
-@names_option("--bug", "bugs", "Switch this seeded bug on too.")
-@names_option("--without-bug", "fixed", "Leave this seeded bug out.")
+@names_option("--bug", "bugs", "Replay with this deliberately planted bug switched on too.")
+@names_option("--without-bug", "fixed", "Replay with this deliberately planted bug switched off.")
 @click.option("--system", metavar="NAME", help="Fail if FILE is not a replay of this system.")
 @click.option("--revision", metavar="REV", help="Run the code that your system had in this revision.")
 @build_option
-@option("--story", "--narrative", "narrative", is_flag=True, help="Print the run's story, step by step.")
+@option(
+    "--story", "--narrative", "narrative", is_flag=True, help="Print what happened in the run, step by step."
+)
 @click.option("--svg", type=PATH, help="Write a message diagram to this file.")
 @install_option
 @store_option

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
     "--issue",
     type=PATH,
     metavar="DIR",
-    help="Write a bug report for the system's maintainers into DIR instead: Markdown, and what repeats it.",
+    help="Write a bug report for the system's maintainers into DIR instead: Markdown, and the files"
+    " that reproduce the bug.",
 )
 @click.option("--kind", metavar="K", help="The kind of violation that --issue is about [default: the first].")
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")

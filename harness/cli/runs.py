@@ -63,12 +63,14 @@ def size(_context: click.Context, _parameter: click.Parameter, text: str | None)
 
 
 query_options: Callable[[Any], Any] = all_of(
-    click.option("--system", metavar="NAME", help="Runs of this system."),
-    click.option("--verdict", type=click.Choice(VERDICTS), help="Runs with this verdict."),
-    click.option("--kind", metavar="K", help="Runs with this kind of violation, such as LIN."),
+    click.option("--system", metavar="NAME", help="Select only the runs of this system."),
+    click.option("--verdict", type=click.Choice(VERDICTS), help="Select only the runs with this verdict."),
+    click.option(
+        "--kind", metavar="K", help="Select only the runs with this kind of violation, such as LIN."
+    ),
     click.option("--workload", metavar="NAME", help="Select only the runs with this workload."),
-    click.option("--fault", metavar="NAME", help="Runs with this fault."),
-    click.option("--bug", metavar="NAME", help="Runs with this seeded bug."),
+    click.option("--fault", metavar="NAME", help="Select only the runs with this fault."),
+    click.option("--bug", metavar="NAME", help="Select only the runs with this seeded bug."),
     click.option(
         "--since", callback=moment, metavar="WHEN", help="Runs since a date, or in the last 12h, 7d, 4w."
     ),
@@ -177,7 +179,7 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
     metavar="SIZE",
     help="Then remove the oldest until the store is this small, such as 10GB.",
 )
-@click.option("--dry-run", is_flag=True, help="Only count what would be removed.")
+@click.option("--dry-run", is_flag=True, help="Count the runs that would be removed, and remove none.")
 def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run: bool) -> None:
     """Remove old runs. Invalid, unreadable and unchecked ones stay, and so does each system's latest.
 

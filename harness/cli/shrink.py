@@ -40,7 +40,12 @@ if TYPE_CHECKING:
 @click.argument("run", metavar="RUN|FILE", type=PATH)
 @click.option("--kind", metavar="K", help="The kind of violation to keep [default: the first of RUN].")
 @time_option("Time limit in seconds [default without --runs: 60, for servers 300].")
-@click.option("--runs", type=click.IntRange(min=1), metavar="N", help="Limit the runs instead of the time.")
+@click.option(
+    "--runs",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Stop shrinking after this many runs, instead of after a time limit.",
+)
 @click.option("--output", type=PATH, metavar="FILE", help="Where to write the smaller replay file or plan.")
 @install_option
 @json_option

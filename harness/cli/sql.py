@@ -62,7 +62,7 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
     ),
 )
 @click.option(
-    "--level", "levels", multiple=True, metavar="LEVEL", help="Test only this level [default: all]."
+    "--level", "levels", multiple=True, metavar="LEVEL", help="Test only this isolation level [default: all]."
 )
 @time_option(f"Seconds for all levels together [default: {DEFAULT_SECONDS:g}, unless --runs is given].")
 @option(
@@ -83,7 +83,11 @@ DEFAULT_SECONDS, DEFAULT_TRIALS = 40.0, 1000
     metavar="N",
     help=("The seed from which transactions and their interleavings are drawn."),
 )
-@click.option("--engine", metavar="NAME", help="Such as ./mine.py:Class [default: the URL's scheme].")
+@click.option(
+    "--engine",
+    metavar="NAME",
+    help="The code that talks to the database, such as ./mine.py:Class [default: the URL's scheme].",
+)
 @click.option(
     "--html", type=FILE, help=("Where to write the page [default: table.html in the folder of the results].")
 )
@@ -117,7 +121,10 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
         emit(json.dumps({"dropped": dropped, "kept": kept}) if json_output else said)
         return VALID
     if options["names"]:
-        raise UsageError("--name says what to drop, so it needs --clean.")
+        raise UsageError(
+            "--name selects a leftover test table to drop, so it needs --clean. Add --clean,"
+            " or leave out --name."
+        )
     if replica and engine.in_a_file:
         raise UsageError(f"{engine.name} has no replicas; leave out --replica.")
     expected = expectations(engine, options["expect"])

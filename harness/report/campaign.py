@@ -196,14 +196,14 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
     """Yield group, name, outcome (empty for a pass) and message."""
     for each in summary["canaries"]:
         word = "" if each["convicted"] else "failure"
-        yield "canaries", what(each), word, "Its bug was not detected."
+        yield "canaries", what(each), word, "The bug that was planted to test the campaign was not detected."
     for each in summary["bounds"]:
         word = {"missed": "failure", "undecided": "skipped", "kept": ""}[each["state"]]
         yield "bounds", f"{each['test']}: {each['bound']}", word, each["told"]
     for each in summary["tests"]:
         few = ", barely searched" if each.get("too_few") else ""
         word = "" if each["runs"] else "skipped"
-        yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", word, "It was not run."
+        yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", word, "This test was not run."
     for each in summary["failed"]:
         yield "could not run", f"run {each['number']}", "error", each["reason"]
     for number, doubt in enumerate(summary["doubts"], 1):
@@ -248,9 +248,11 @@ def render_dry_run(dry_run: Mapping[str, Any]) -> str:
         for each in dry_run["canaries"]
     ]
     told += (
-        [f"It would first replay the findings {', '.join(dry_run['replays'])}."] if dry_run["replays"] else []
+        [f"The campaign would first replay the findings {', '.join(dry_run['replays'])}."]
+        if dry_run["replays"]
+        else []
     )
-    told += [f"It would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
+    told += [f"The campaign would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
     lines = [line for each in (*told, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 

@@ -104,7 +104,7 @@ def undecided(cause: Cause) -> str:
     """Explain why no turning point is named."""
     first = [curve.shares()[0].value for curve in cause.curves.values() if curve.shares()]
     if first and min(first) > 0.5:
-        return "No single event decided it: the run fails from the start, with most random seeds."
+        return "No single event caused the failure: the run fails from the start, with most random seeds."
     return (
         "No moment was found at which the failure became inevitable. Allow more reruns with a longer "
         "--time-limit."

@@ -72,7 +72,7 @@ def _counted_as(finding: Finding) -> str:
 
 def night_in_words(night: Night) -> str:
     """Say what one night saw of a finding."""
-    counted = f"{night.runs:,} of {plural(night.of, 'run')} showed it." if night.of else ""
+    counted = f"{night.runs:,} of {plural(night.of, 'run')} showed this failure." if night.of else ""
     return " ".join(filter(None, [night.reason, counted]))
 
 

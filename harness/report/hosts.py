@@ -58,5 +58,7 @@ def _checked(report: Report) -> str:
         parts.append(f"clock {clock.wall / 1e6:+.1f} ms (give or take {clock.margin / 1e6:.1f})")
     lacks = {FAULTS[name]: why for name, why in told["faults"].items() if why is not None and name in FAULTS}
     if not told["netem"]:
-        lacks["tc, so proxies slow links down instead"] = told.get("tc", "This kernel has no netem.")
+        lacks["tc, so proxies slow links down instead"] = told.get(
+            "tc", "This kernel has no netem, the Linux module that delays and drops packets."
+        )
     return ", ".join(parts) + "".join(f"\n    no {what}: {why}" for what, why in lacks.items())

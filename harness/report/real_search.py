@@ -107,7 +107,7 @@ def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[s
 def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[str]:
     settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
     how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
-    known = " It is marked as known, and the search found nothing new." if found.get("known") else ""
+    known = " The failure is marked as known, and the search found nothing new." if found.get("known") else ""
     lines = wrap(f"Found: {_named(found)}, {how}.{known}", width)
     if shrunk := found.get("shrunk"):
         run = shrunk["files"][1] if shrunk["repeated"] else found["run"]

@@ -34,7 +34,7 @@ def render_runs(
             lines += wrap(shorten(printable(_titled_reason(each)), 3 * width), width, "    ", "    ")
     total = sum(counts.values())
     told = ", ".join(f"{count:,} {word}" for word, count in counts.items() if count)
-    shown = f" The newest {len(runs):,} are listed." if 0 < len(runs) < total else ""
+    shown = f" The newest {len(runs):,} runs are listed." if 0 < len(runs) < total else ""
     kinds = legend((kind for each in runs for kind in each["kinds"].split()), width)
     return joined([lines, kinds, [f"{plural(total, 'run')}{told and f': {told}'}.{shown}"]])
 

@@ -82,7 +82,8 @@ class RunKeywords(TypedDict, total=False):
         Sequence[str] | None,
         Option(
             "NAME,...|none",
-            "Faults to inject at random times, from `splitbrain faults`; NAME@ROLE aims one [default: "
+            "Faults to inject at random times, from `splitbrain faults`; NAME@ROLE hits only"
+            " that role [default: "
             "SYSTEM's own choice, or else those of partition, kill and pause that it tolerates, and from "
             "20 s on also blackout and one more; with --at, all that you define].",
             names="faults",
@@ -149,7 +150,8 @@ class RunKeywords(TypedDict, total=False):
         int | None,
         Option(
             "N",
-            "Seed of operations and faults [default: a random one, which is printed].",
+            "The random seed that chooses the operations and faults [default: a random one,"
+            " which is printed].",
             Bounds(int, positive=False),
         ),
     ]

@@ -95,7 +95,9 @@ def _entries(source: Source) -> Iterator[tuple[Entry, bytes]]:
     if skipped and not found:
         raise NoHistoryError(source.name, 1, "no line of the log holds an object or pairs such as op=read")
     if skipped:
-        source.notes.append(f"{skipped} of the log's lines held no object, and were skipped")
+        source.notes.append(
+            f"skipped {skipped} of the log's lines, for lack of a JSON object or of pairs such as op=read"
+        )
 
 
 def _is_in_pairs(head: bytes) -> bool:

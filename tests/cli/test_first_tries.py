@@ -187,4 +187,4 @@ def test_convert_says_when_its_format_loses_a_comparison(tmp_path, capsys, appli
     lines = ({**cas, "type": "invoke"}, {**cas, "type": "ok", "applied": applied})
     file.write_text("\n".join(map(json.dumps, lines)))
     assert main(["convert", str(file), str(tmp_path / f"out.{form}")]) == 0
-    assert ("compared unequal" in capsys.readouterr().out) == warns
+    assert ("found another value" in capsys.readouterr().out) == warns

@@ -111,7 +111,10 @@ def test_lines_without_an_object_are_answered_with_the_way_to_leave_them_out(tmp
     with pytest.raises(HistoryError, match=LOG):
         read_history(path)
     history = read_history(path, format="log")
-    assert (len(history), history.notes) == (1, ("1 of the log's lines held no object, and were skipped",))
+    assert (len(history), history.notes) == (
+        1,
+        ("skipped 1 of the log's lines, for lack of a JSON object or of pairs such as op=read",),
+    )
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ def test_once_shrunk_it_names_the_file_and_repeats_the_bug_without_splitbrain(tm
     assert text.partition("\n")[0].endswith("power-cut, when unsynced data of `node.conf` is lost")
     assert f"splitbrain run ./adapter/{STORE.name}:Store" in text
     assert str(tmp_path) not in text
-    assert "it exited again with the error above" in text
+    assert "the server exited again with the error above" in text
     (tmp_path / STORE.name).unlink()
     started = subprocess.run(
         ["sh", "n1/start.sh"], cwd=tmp_path / "issue", capture_output=True, text=True, timeout=60, check=False

@@ -133,7 +133,7 @@ def test_a_workload_shows_its_options_and_what_it_cannot_find(capsys):
     assert main(["workloads", "list-append"]) == 0
     shown = capsys.readouterr().out
     assert "longest=120" in shown
-    assert "It can't show phantoms" in shown
+    assert "This workload can't show phantoms" in shown
 
 
 def test_the_command_that_repeats_a_run_names_only_the_options_that_are_not_usual():

@@ -46,7 +46,7 @@ _WORDS = {
     "never-added": (
         "{0} contains {e[0]}, which no operation adds",
         "{0} contains {e[0]}.",
-        "It is not in the initial set, and no operation adds it.",
+        "That element is not in the initial set, and no operation adds it.",
     ),
     "initially-there": (
         "{0} lacks {e[0]}, which is in the initial set",

@@ -183,7 +183,10 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
                 f"The transactions don't show the anomaly {anomaly}, which the certificate claims."
             )
     if rank > level.rank:
-        raise RejectedError(f"The level {certificate['consistency']} allows this anomaly.")
+        raise RejectedError(
+            f"The level {certificate['consistency']} allows this anomaly, so the certificate"
+            " proves no violation."
+        )
     return Verification(
         holds=True,
         reason=f"The history violates {certificate['consistency']}: no order explains "
@@ -205,7 +208,7 @@ def _edges(
         ends = named({"transactions": [edge.get("from"), edge.get("to")]}, records)
         found.append((ends[0], ends[1], str(edge["why"])))
     if any(one[1] is not after[0] for one, after in zip(found, [*found[1:], found[0]], strict=True)):
-        raise RejectedError("The certificate's edges do not form a cycle.")
+        raise RejectedError("The certificate's edges do not form a cycle, so they prove no violation.")
     return found
 
 

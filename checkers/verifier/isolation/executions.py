@@ -63,21 +63,28 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
             case [int(position), int(snapshot), list(writes)] if position in unplaced:
                 group = unplaced.pop(position)
             case _:
-                raise RejectedError(f"The order's entry {show(step)} names no transaction that is left.")
+                raise RejectedError(
+                    f"In the certificate's order, the entry {show(step)} names no transaction that is left."
+                )
         operation = group.transactions[position]
         ways = group.executions(operation, snapshot) if snapshot in group.snapshots(operation) else ()
         written = next(
             (way for way in ways if sorted(map(repr, map(list, way))) == sorted(map(repr, writes))), None
         )
         if written is None:
-            raise RejectedError(f"Transaction {position} doesn't get its results at its place in the order.")
+            raise RejectedError(
+                f"Transaction {position} doesn't get its results at its place in the order that the"
+                " certificate gives."
+            )
         group.commit(operation, written)
         orders[group].append((operation, snapshot, written))
     if _has_sessions(certificate) and not _keep_sessions([tuple(each) for each in orders.values()], budget):
-        raise RejectedError("The orders of the keys together contradict a client's own order.")
+        raise RejectedError("The certificate's orders of the keys together contradict a client's own order.")
     for position, group in unplaced.items():
         if group.transactions[position].status == "ok":
-            raise RejectedError(f"Transaction {position} committed, but is not in the order.")
+            raise RejectedError(
+                f"Transaction {position} committed, but is not in the order that the certificate gives."
+            )
     reason = f"{plural(len(order), 'transaction')} get their results under {certificate['consistency']}."
     return Verification(holds=True, reason=reason, checked=len(order))
 
@@ -102,7 +109,10 @@ def verify_no_execution(certificate: Mapping[str, Any], history: History, budget
         every = product(*(list(each.orders(frozenset(each.transactions))) for each in groups))
         is_possible = any(_keep_sessions(orders, budget) for orders in every)
     if is_possible:
-        raise RejectedError("These transactions have an order in which each gets its results.")
+        raise RejectedError(
+            "These transactions have an order in which each gets its results, so the certificate"
+            " proves no violation."
+        )
     reason = f"No order of {plural(len(named), 'transaction')} has {certificate['consistency']}."
     return Verification(holds=True, reason=reason, checked=len(named))
 

@@ -80,7 +80,7 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
             raise RejectedError(f"The certificate leaves out {describe(operation)}, which may be observed.")
     initial = {step.register: held_at_first(claim, step.register) for step in kept}
     if _Interleavings(list(sessions.values()), optional, initial).has_legal_one(budget):
-        raise RejectedError("The certificate's operations have a legal order.")
+        raise RejectedError("The certificate's operations have a legal order, so they prove no violation.")
     reason = f"no order explains {plural(len(named), 'operation')}"
     return Verification(
         holds=True,

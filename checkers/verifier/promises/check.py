@@ -59,7 +59,7 @@ def verify_broken(certificate: Mapping[str, Any], evidence: RunEvidence, budget:
     # The violation must concern what the certificate cites: another one elsewhere confirms nothing.
     about = [subject for subject in map(rule.subject, cited) if subject in broken]
     if not about:
-        raise RejectedError("The cited notes and operations show no violation.")
+        raise RejectedError("The node events and operations that the certificate cites show no violation.")
     return Verification(holds=True, reason=f"The run shows that {broken[about[0]]}.", checked=len(cited))
 
 
@@ -73,7 +73,7 @@ def verify_kept(certificate: Mapping[str, Any], evidence: RunEvidence, budget: B
     total = sum(map(len, evidence.notes.values()))
     rule = rules().get(str(certificate.get("promise")))
     if not total and (not evidence.operations or (rule is not None and rule.notes)):
-        raise RejectedError("The run has no notes, so nothing was tested.")
+        raise RejectedError("The run has no notes (events that its nodes report), so nothing was tested.")
     if rule is None:
         return _unknown(certificate, f"the run has the {plural(total, 'note')} that the certificate counts")
     _check_tested(rule, evidence)

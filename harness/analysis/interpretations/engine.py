@@ -101,7 +101,12 @@ def _under(alternative: Alternative) -> CheckResult | None:
 
     None means that the file, read this way, does not fit the model or the level.
     """
-    result = CheckResult("", True, "", "Read in that way, too few operations are left to show a violation.")
+    result = CheckResult(
+        "",
+        True,
+        "",
+        "If the history is interpreted that way, too few operations are left to show a violation.",
+    )
     for case in (each for each in alternative.cases if OK in each.history.status):
         budget = case.budget.part(BASE_CONFIGURATIONS + CONFIGURATIONS_PER_OPERATION * len(case.history))
         budget.witnesses = int(bool(alternative.assumption) or alternative.quotes_result)

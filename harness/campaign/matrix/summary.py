@@ -65,7 +65,7 @@ def _conclude(
     told = f"{results[FOUND]} of {tried} searches found their bug"
     doubts = []
     if cut_short:
-        doubts.append(Doubt(f"The matrix was interrupted: {told}.", Cause.INTERRUPTED))
+        doubts.append(Doubt(f"The search for the seeded bugs was interrupted: {told}.", Cause.INTERRUPTED))
     if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
         doubts.append(
             Doubt(

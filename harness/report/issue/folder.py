@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 
 ISSUE = "issue.md"
 ADAPTER = "adapter"
-SEEN_ONCE = "It was seen in one run, and how often it recurs has not been measured."
+SEEN_ONCE = "The failure was seen in one run, and how often it recurs has not been measured."
 LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
 WORK, HERE = "@WORK@", "@HERE@"
 """These stand for the folder that a start script makes, and for the one that it is in."""
@@ -254,13 +254,19 @@ def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) 
         trials := spec.plan.trials
     ):  # a sweep's other runs aim at other steps, so their number says nothing about this one
         if sum(len(trial.faults) for trial in trials) == 1:
-            yield "The fault was aimed at that exact step. How often it recurs there has not been measured."
+            yield (
+                "The fault was aimed at that exact step. How often the failure recurs there has"
+                " not been measured."
+            )
         else:
             yield SEEN_ONCE
         return
     shrunk = read_shrunk(directory).get(kind, {})
     if shrunk.get("of"):
-        yield f"With these steps it showed in {shrunk['failed']} of {plural(shrunk['of'], 'fresh run')}."
+        yield (
+            f"With these steps the failure showed in {shrunk['failed']} of"
+            f" {plural(shrunk['of'], 'fresh run')}."
+        )
     if said := on_ext4(shrunk):
         yield said
     if is_simulated(spec.on):
@@ -359,10 +365,15 @@ def _write_script(node: str, start: Mapping[str, Any], folder: Path, *, has_peer
         )
     remarks = [
         *(
-            ["Its data may name the test's private addresses. `unshare -rn` keeps it from trying them."]
+            [
+                (
+                    "The server's data may name the test's private addresses. `unshare -rn` keeps the"
+                    " server from contacting them."
+                )
+            ]
             * has_peers
         ),
-        *([f"The test ran it as the user {start['user']!r}, and not as root."] * bool(start["user"])),
+        *([f"The test ran the server as the user {start['user']!r}, and not as root."] * bool(start["user"])),
     ]
     command = " ".join(map(_shell_word, start["words"]))
     script = SCRIPT.format(

@@ -340,6 +340,8 @@ def _folder_steps(material: Material, node: str) -> Iterator[str]:
     )
     if request := material.shrunk["folders"][node].get("request"):
         asked = code(call_in_words(TrialCall(*request)))
-        yield f"Started on such a copy, it kept answering {asked} with the error above."
+        yield (
+            f"Started on a copy of that data folder, the server kept answering {asked} with the error above."
+        )
     else:
-        yield "Started on such a copy, it exited again with the error above."
+        yield "Started on a copy of that data folder, the server exited again with the error above."

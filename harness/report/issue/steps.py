@@ -87,7 +87,7 @@ def trial_steps(trial: Trial) -> Iterator[str]:
             lasting = f" The stall lasts {fault.seconds:g} s."
         yield f"At `{fault.at}`, see to it that {MESSAGE_FAULTS[fault.fault]}.{lasting}"
     if trial.rival is not None:
-        yield f"The rival operation is {sent([trial.rival])}, from another client."
+        yield f"The operation that competes with this request is {sent([trial.rival])}, from another client."
     if afterwards := (*trial.reads, *trial.then, *trial.reads):
         yield f"Then send {sent(afterwards)}."
 

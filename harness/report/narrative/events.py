@@ -154,7 +154,7 @@ def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment
         ValueError: the run was made without a trace.
     """
     if outcome.trace is None:
-        raise ValueError("A run can be told only if it was made with `trace=True`.")
+        raise ValueError("A run can be described step by step only if it was made with `trace=True`.")
     entries = outcome.trace.entries
     cited_operations, cited_notes = _cited(assessment)
     shown = StepFilter(case.steps or Steps(), case.names)

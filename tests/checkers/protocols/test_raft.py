@@ -443,4 +443,4 @@ def test_the_verifier_finds_by_itself_what_would_make_held_a_lie(notes, break_it
     }
     verification = verify_notes(certificate, notes.nodes)
     assert verification.holds is False
-    assert "The notes violate" in verification.reason
+    assert "the nodes reported violate" in verification.reason

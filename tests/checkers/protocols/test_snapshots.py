@@ -293,4 +293,4 @@ def test_the_verifier_finds_by_itself_what_a_snapshot_contradicts(notes, break_i
     }
     verification = verify_notes(certificate, notes.nodes)
     assert verification.holds is False
-    assert "The notes violate" in verification.reason
+    assert "the nodes reported violate" in verification.reason
