@@ -10,7 +10,7 @@ import pytest
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real import runs
-from splitbrain.search.real.follow_up import PlannedRun, lengthened
+from splitbrain.search.real.follow_up import PlannedRun, lengthened, was_swamped
 
 from .test_runs import TOY, splitbrain, variant
 
@@ -48,6 +48,13 @@ def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch
     assert answers[-1] is has_room
 
 
+@pytest.mark.parametrize(
+    ("throughput", "causes", "expected"), [(40, [], True), (400, [], False), (40, ["interrupted"], False)]
+)
+def test_only_a_heavy_load_that_swamped_the_system_is_left_out_of_its_follow_up(throughput, causes, expected):
+    assert was_swamped({"measurements": {"throughput": throughput}, "causes": causes}, 300) is expected
+
+
 def test_a_load_that_starved_the_machine_is_halved():
     usual = prepare(RunOptions(f"{TOY}:Toy", "local", faults=(), rate=100, concurrency=6)).spec
     capacity, heavy = runs.Capacity(None), RunOptions("toy", rate=1000, concurrency=18)
@@ -55,6 +62,8 @@ def test_a_load_that_starved_the_machine_is_halved():
     capacity.back_off(1, heavy, usual, has_served=True)
     assert capacity.fitted(heavy, usual) == RunOptions("toy", rate=500, concurrency=9)
     assert capacity.fitted(RunOptions("toy"), usual) == RunOptions("toy")
+    capacity.give_up_heavy_loads()
+    assert capacity.fitted(heavy, usual) == RunOptions("toy", rate=100, concurrency=6)
 
 
 @pytest.mark.cluster

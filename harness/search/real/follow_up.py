@@ -125,6 +125,17 @@ def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:
     return structs.replace(plan, faults=tuple(faults), duration=round(plan.duration + extra, 3), limit=limit)
 
 
+def was_swamped(verdict: Mapping[str, Any], usual_rate: float) -> bool:
+    """Return whether a whole run under heavy load was served less than even the usual load asks for.
+
+    Our further clients then only stood in line, and their retries may be what delayed each recovery. A run
+    that was cut off doesn't show that, since its outage may have been for good.
+    """
+    throughput = verdict.get("measurements", {}).get("throughput")
+    is_whole = Cause.INTERRUPTED not in verdict.get("causes", ())
+    return is_whole and throughput is not None and throughput < usual_rate
+
+
 def has_served_throughout(control: Mapping[str, Any]) -> bool:
     """Return whether the verdict of a control, which was interrupted, shows that the machine could serve."""
     if "outage" in (control.get("context") or {}):

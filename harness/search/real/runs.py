@@ -94,6 +94,10 @@ class Capacity:
         if not has_served:
             self._most = max(1, min(self._most, clusters - 1))
 
+    def give_up_heavy_loads(self) -> None:
+        """Let no later run have more than the usual load."""
+        self._load_factor = min(self._load_factor, 1.0)
+
     def fitted(self, options: RunOptions, usual: RunSpec) -> RunOptions:
         """Return the options of a run, with no more load than the machine has served."""
         rate, clients = options.rate or usual.rate, options.concurrency or usual.concurrency

@@ -35,7 +35,7 @@ from ...support.workers import cores
 from .agenda import Agenda, FollowUp
 from .coverage import leader_changes
 from .dense import has_dense_cases
-from .follow_up import PLAN_FILE, PlannedRun
+from .follow_up import PLAN_FILE, PlannedRun, was_swamped
 from .generate import SKIPPED_OUTAGE
 from .progress import CaseRun as CaseRun  # noqa: PLC0414  sources of cases take both from here
 from .progress import Progress as Progress  # noqa: PLC0414
@@ -359,6 +359,9 @@ class RealSearch:
         if suspicion is None or suspicion.state != "open":
             return case_run
         following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
+        if case.is_heavy and was_swamped(verdict, usual.rate):
+            self._capacity.give_up_heavy_loads()
+            following = replace(following, options=self._capacity.fitted(following.options, usual))
         seconds = (
             _fault_seconds(case)
             + following.plan.duration

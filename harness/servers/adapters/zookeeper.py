@@ -32,6 +32,7 @@ class ZooKeeper(Servers):
     takes = ("int64", "negative", "repeated", "missing-keys")
     settings = {"sync": False}
     tolerates = ("partition", "kill", "pause", "slow")
+    recovery = 10.0  # an election among JVMs that have just started, and then a new session of the client
     defaults = {"faults": ("partition", "slow"), "concurrency": 12}
 
     def files(self, node: ServerNode) -> dict[Any, str]:
