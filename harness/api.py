@@ -41,6 +41,7 @@ def run(
     *,
     store: str | os.PathLike[str] = "store",
     fail_fast: bool = False,
+    install: bool = False,
     **options: Unpack[RunKeywords],
 ) -> Verdict:
     """Deploy a system, inject faults while clients use it, and return the verdict of `splitbrain run`.
@@ -49,6 +50,7 @@ def run(
         system: a name from `splitbrain systems`, "./file.py:Class", or a class at the top level of a file.
         store: the folder for the files of each run. `Verdict.run` is the directory of this one.
         fail_fast: check the run while it goes on, and stop it at the first violation.
+        install: install the packages that SSH hosts lack.
         **options: every other flag of the command, with `_` for `-` (`RunKeywords`). `faults`, `bugs`,
             `promises` and `hosts` are lists of names, and `settings` is a dictionary.
 
@@ -57,7 +59,14 @@ def run(
         HarnessError: the run could not be carried out, such as when the cluster never became ready.
     """
     name = system if isinstance(system, str) else _reference(system)
-    asked = run_options(name, options, others=("store", "fail_fast"))
+    asked = run_options(name, options, others=("store", "fail_fast", "install"))
+    if install:
+        from .backends.hosts.packages import installation_allowed  # noqa: PLC0415  only SSH hosts need it
+
+        if not asked.hosts:
+            raise UsageError("`install` is for SSH hosts; name them in `hosts`.")
+        with installation_allowed():
+            return run(system, store=store, fail_fast=fail_fast, **options)
     with parts.secrets_forgotten() if names_running_system(asked.settings) else nullcontext():
         verdict, _ = execute_run(prepare(asked), Path(store), fail_fast=fail_fast)
     return verdict
