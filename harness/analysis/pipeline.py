@@ -17,7 +17,6 @@ from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
-from ..support.internal_errors import OptionalSteps
 from ..verdict import Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
@@ -187,15 +186,19 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
         )
-    optional, sensitivity = OptionalSteps(), None
+    sensitivity = None
     if options.sensitivity and result.valid is True:
+        from ..support.internal_errors import OptionalSteps  # noqa: PLC0415  a plain check starts without it
+
+        optional = OptionalSteps()
         sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, model, result, budget))
+        remarks += optional.remarks
     return conclude(
         results,
         model=name,
         operations=result.operations,
         sensitivity=sensitivity,
-        remarks=(*history.notes, *defaults, *dict.fromkeys(remarks), *optional.remarks),
+        remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
         history=history,
     )
 

@@ -98,7 +98,7 @@ def clean(
     if system is not None:
         found = registry.find("systems", system)
         if not issubclass(found.value, Servers):
-            raise UsageError(f"{system} is no adapter of a server, so it has left nothing.")
+            raise UsageError(f"{system} is no server that --at can test, so there is nothing to clean up.")
         settings = {**found.value.settings, **pinned({AT: " ".join(urls)})}
         settings[ACCEPT] = ",".join(hazards_in(accept))
         removal = remove_leftovers(

@@ -72,7 +72,9 @@ class BuiltPrograms:
     @property
     def _advice(self) -> str:
         if not self._is_remote:
-            return "Start the program that was built by its path, or name another with --program."
+            return (
+                "In `start`, give the full path of the program that was built, or choose one with --program."
+            )
         return (
             "List your program in the adapter's `ship`, and let scripts start it by its name. If the "
             "hosts are meant to have their own, list it in `packages`, or name it with --program."

@@ -57,7 +57,7 @@ def test_the_violation_names_the_node_and_both_shares():
     (violation,) = judge_rates(facts(*degraded(41)))
     assert violation.summary == (
         "n2 did not recover fully: 206 of 620 operations through n2 failed in 30.9 s without a fault. Before "
-        "the faults, 0 of 100 did."
+        "the faults, 0 of 100 operations failed."
     )
     assert violation.evidence["nodes"] == ["n2"]
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.judging import judge
+from splitbrain.judging.remarks import ranking
 from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
@@ -37,7 +38,7 @@ def test_a_run_waits_for_a_single_stuck_node_and_names_it():
 
 @pytest.mark.parametrize("step", ["measure_sensitivity", "exposure", "remarks_on_events"])
 def test_an_error_in_what_only_informs_changes_no_verdict(step, tmp_path, monkeypatch):
-    monkeypatch.setattr(judge, step, lambda *_: 1 / 0)
+    monkeypatch.setattr(ranking if step.startswith("remarks") else judge, step, lambda *_: 1 / 0)
     verdict, _ = keep_case(prepared("Lagging", settings=("lag=0.05",)).spec, tmp_path, datetime.now(UTC))
     assert verdict.valid is True
     assert "ZeroDivisionError" in render_verdict(verdict.to_json())

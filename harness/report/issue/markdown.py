@@ -36,7 +36,7 @@ WIDTH = 110
 EXPECTED = {
     "LIN": "Each operation takes effect at one instant between its request and its reply (linearizability). "
     "So a read that starts after a write was acknowledged sees that write, or a later one.",
-    "CRASH": "A node keeps running, and can start again from whatever a crash left on its disk.",
+    "CRASH": "A node should not exit by itself, and should start again from what a kill left on its disk.",
     "LIVE": (
         "Once all nodes run and can reach each other again, the system serves clients without an operator."
     ),
