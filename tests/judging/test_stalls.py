@@ -79,3 +79,11 @@ def test_a_stall_that_outlasts_the_claim_is_told_although_it_ended(until, expect
 def test_a_run_that_is_cut_off_tells_of_a_silence_that_no_fault_explains(name, cleared, cut_at, is_outage):
     faults = [fault(5, cleared, name=name, silent=tuple(ALL.split()))]
     assert any(judge_cut_off(facts(AT_FIRST, asked(ALL, 5, cut_at, "info"), faults=faults))) is is_outage
+
+
+@pytest.mark.parametrize(("back_until", "expected"), [(6, "busy-machine"), (8, "LIVE")])
+def test_on_a_busy_machine_restarted_servers_may_refuse_until_they_have_served(back_until, expected):
+    restarted = [node(name, killed(), life(6)) for name in ALL.split()]
+    later = asked(ALL, 6, back_until), at_once(asked(ALL, back_until, 45, "fail"))
+    story = facts(AT_FIRST, *later, changed=restarted, ending=ending(starved="no core"))
+    assert outcome(judge_service(story)) == expected

@@ -170,7 +170,10 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
         return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
 
     by_node = ([attempt for attempt in refusals if attempt.node == node] for node in failing)
-    if all(are_steady([each for each in failures if each.is_prompt], failures) for failures in by_node):
+    are_prompt = all(
+        are_steady([each for each in failures if each.is_prompt], failures) for failures in by_node
+    )
+    if are_prompt and not _may_be_recovering(facts, failing, end):
         return False
     kinds = {attempt.kind for attempt in refusals}
     meanwhile = [each for each in facts.attempts.all.invoked_during(start, end) if each.kind in kinds]
@@ -178,6 +181,19 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
         return True  # its own host may be the slow one, or it is not silent
     elsewhere = [attempt for attempt in meanwhile if attempt.node not in failing]
     return not are_steady([attempt for attempt in elsewhere if attempt.served], elsewhere)
+
+
+def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
+    """Return whether each of some nodes had been restarted by some time, and had not served since.
+
+    Many servers open their port first, and refuse requests at once while they replay their log.
+    """
+    for name in nodes:
+        restarts = facts.nodes[name].lives[1:] if name in facts.nodes else ()
+        started = max((life.started for life in restarts if life.started <= time), default=None)
+        if started is None or (facts.first_work(name, started) or FOREVER) <= time:
+            return False
+    return True
 
 
 def excuse_for_silence(
