@@ -36,8 +36,6 @@ OF_SERVERS = Pace(2.0, 0.6, 3, starts_slowly=True)
 OF_DENSE_CASES = Pace(0.2, 0.35, 10)
 """These are at work at once, and mostly wait."""
 DEMANDS_KEPT = 30
-USABLE_SHARE = 0.8
-"""The rest of the machine is for restarts, which cost a server more than its clients do."""
 LEAST_LOAD_FACTOR, LEAST_HEAVY_FACTOR = 0.5, 3.0
 
 
@@ -79,7 +77,7 @@ class Capacity:
         spare = (idle - self._idle) / (now - self._since)
         self._since, self._idle = now, idle
         self._demands.append((cores() - spare) / running)
-        fits = not pace.starts_slowly or (running + 1) * fmean(self._demands) <= USABLE_SHARE * cores()
+        fits = not pace.starts_slowly or (running + 1) * fmean(self._demands) <= cores()
         return running < self._most and spare >= pace.spare and fits
 
     def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:
