@@ -35,7 +35,9 @@ def test_a_fault_is_lengthened_with_those_around_it_and_later_ones_wait():
     assert lengthened(longer, ["it"], 20) == longer
 
 
-@pytest.mark.parametrize(("demands", "has_room"), [([0.5, 0.5], True), ([1.9, 0.2], False)])
+@pytest.mark.parametrize(
+    ("demands", "has_room"), [([0.5, 0.5], True), ([1.1, 1.1], True), ([1.9, 1.9, 1.9, 0.2], False)]
+)
 def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch, demands, has_room):
     machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}
     for name in machine:

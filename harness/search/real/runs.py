@@ -36,6 +36,8 @@ OF_SERVERS = Pace(2.0, 0.6, 3, starts_slowly=True)
 OF_DENSE_CASES = Pace(0.2, 0.35, 10)
 """These are at work at once, and mostly wait."""
 DEMANDS_KEPT = 30
+NEEDED_SHARE = 0.5
+"""A further cluster needs only this share of its demand to be free: on a fuller machine it sends less."""
 LEAST_LOAD_FACTOR, LEAST_HEAVY_FACTOR = 0.5, 3.0
 
 
@@ -51,7 +53,7 @@ class Capacity:
     """Fits a search to its machine: how many clusters run at once, unless `jobs` says, and under what load.
 
     A cluster that is starting, or whose clients wait out a fault, leaves the machine idle for a while. So one
-    more starts only if there is also room for what clusters have needed on average while they were at work.
+    more starts only if there is also room on average, by what clusters have needed while they were at work.
     """
 
     def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
@@ -77,7 +79,7 @@ class Capacity:
         spare = (idle - self._idle) / (now - self._since)
         self._since, self._idle = now, idle
         self._demands.append((cores() - spare) / running)
-        fits = not pace.starts_slowly or (running + 1) * fmean(self._demands) <= cores()
+        fits = not pace.starts_slowly or (running + NEEDED_SHARE) * fmean(self._demands) <= cores()
         return running < self._most and spare >= pace.spare and fits
 
     def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:
