@@ -60,12 +60,12 @@ def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
     caller = sys._getframe(2).f_globals.get("__name__", "")  # noqa: SLF001  as `warnings` finds it
     if valid is True or caller.startswith("splitbrain."):
         return True
-    said = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
+    message = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
     advice = f"To test the verdict without raising this error, write `{field_name} is True`."
     if "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ:
-        raise AssertionError(f"{said}\n{advice}")
+        raise AssertionError(f"{message}\n{advice}")
     warnings.warn(
-        f"This result counts as true, although it is {said} Write `{field_name} is True`.", stacklevel=3
+        f"This result counts as true, although it is {message} Write `{field_name} is True`.", stacklevel=3
     )
     return True
 

@@ -230,14 +230,14 @@ class Verdict:
         checks = []
         for check in document["checks"]:
             # The file doesn't say which check found what, so the first that failed gets all.
-            own, violations = (violations, []) if check["valid"] is False else ([], violations)
+            check_violations, violations = (violations, []) if check["valid"] is False else ([], violations)
             checks.append(
                 CheckResult(
                     check["checker"],
                     check["valid"],
                     check["method"],
                     check["reason"],
-                    own,
+                    check_violations,
                     cause=check.get("cause", ""),
                 )
             )
@@ -332,10 +332,10 @@ def conclude(
     if valid is True and not all(gate.held for gate in gates):
         valid = "unknown"
     reason = _reason(valid, checks, gates, requirements)
-    told = [reason, not_promised] if valid is True else [cut_short, reason, not_promised]
+    sentences = [reason, not_promised] if valid is True else [cut_short, reason, not_promised]
     return Verdict(
         valid=valid,
-        reason=" ".join(filter(None, told)),
+        reason=" ".join(filter(None, sentences)),
         checks=checks,
         gates=gates,
         requirements=requirements,

@@ -285,7 +285,7 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     for index in answered.indices:
         draft.results[index] = None
     remark = f"{name} returned {_listed(answered.answers)}, which was read as {what}"
-    return DroppedResults.of(name, remark) if is_dropped else remark
+    return DroppedResults.for_function(name, remark) if is_dropped else remark
 
 
 def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> str:

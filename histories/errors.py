@@ -61,7 +61,7 @@ class OuterFields(str):  # noqa: SLOT000 - it has an attribute
     members: dict[str, Any]
 
     @classmethod
-    def of(cls, members: dict[str, Any]) -> Self:
+    def from_members(cls, members: dict[str, Any]) -> Self:
         note = cls(f"beside its operations, the file has {printable(', '.join(members))[:200]}")
         note.members = members
         return note
@@ -91,7 +91,7 @@ class DroppedResults(Convention):
     function: str
 
     @classmethod
-    def of(cls, function: str, remark: str) -> Self:
+    def for_function(cls, function: str, remark: str) -> Self:
         note = cls(remark)
         note.function = function
         return note

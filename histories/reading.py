@@ -169,7 +169,9 @@ class _Gathered:
             from .dialects.records import LogRecord  # noqa: PLC0415 - only for such files
 
             for line, entry in rest:
-                self.records.append(LogRecord.of(source, line, entry))  # those before a torn line count
+                self.records.append(
+                    LogRecord.from_entry(source, line, entry)
+                )  # those before a torn line count
             return
         for line, entry in rest:
             self.builder.add(line, entry)

@@ -54,13 +54,15 @@ class Consensus(Promise):
         broken = set()
         for note in sorted(run.known("chosen"), key=lambda note: note.time):
             decision, value = _decision(note), note.fields["value"]
-            other = first.setdefault(decision, note)
+            earlier = first.setdefault(decision, note)
             if decision in broken:
                 continue
-            if freeze(other.fields["value"]) != freeze(value):
-                yield _disagreement(other, note)
+            if freeze(earlier.fields["value"]) != freeze(value):
+                yield _disagreement(earlier, note)
             elif proposed and (decision, freeze(value)) not in proposed:
-                sentence = f"{note.node} learnt {show(value)}{_of(note)}, which was never proposed."
+                sentence = (
+                    f"{note.node} learnt {show(value)}{_which_decision(note)}, which was never proposed."
+                )
                 yield Broken("VALIDITY", sentence, ((note, "it learns a value that was never proposed"),))
             else:
                 continue
@@ -85,26 +87,31 @@ def _reused_ballots(run: Run) -> Iterator[Broken]:
     broken = set()
     for note in sorted(run.known("issued"), key=lambda note: note.time):
         decision, ballot, value = _decision(note), note.fields["ballot"], note.fields["value"]
-        other = first.setdefault((decision, freeze(ballot)), note)
-        if decision not in broken and freeze(other.fields["value"]) != freeze(value):
+        earlier = first.setdefault((decision, freeze(ballot)), note)
+        if decision not in broken and freeze(earlier.fields["value"]) != freeze(value):
             broken.add(decision)
-            one, two = show(other.fields["value"]), show(value)
-            sentence = f"Ballot {show(ballot)} was used to propose both {one} and {two}{_of(note)}."
-            yield Broken("BALLOT", sentence, ((other, f"it proposes {one}"), (note, f"it proposes {two}")))
+            one, two = show(earlier.fields["value"]), show(value)
+            sentence = (
+                f"Ballot {show(ballot)} was used to propose both {one} and {two}{_which_decision(note)}."
+            )
+            yield Broken("BALLOT", sentence, ((earlier, f"it proposes {one}"), (note, f"it proposes {two}")))
 
 
-def _disagreement(one: NodeNote, other: NodeNote) -> Broken:
+def _disagreement(earlier: NodeNote, later: NodeNote) -> Broken:
     """Agreement, or integrity where it is the same node."""
-    first, second = show(one.fields["value"]), show(other.fields["value"])
-    who = "later" if one.node == other.node else f"{other.node} learnt"
-    sentence = f"{one.node} learnt that {first} was chosen{_of(one)}, and {who} that {second} was."
-    return Broken("AGR", sentence, ((one, f"it learns {first}"), (other, f"it learns {second}")))
+    first, second = show(earlier.fields["value"]), show(later.fields["value"])
+    who = "later" if earlier.node == later.node else f"{later.node} learnt"
+    sentence = (
+        f"{earlier.node} learnt that {first} was chosen{_which_decision(earlier)}, and {who} that {second} "
+        "was."
+    )
+    return Broken("AGR", sentence, ((earlier, f"it learns {first}"), (later, f"it learns {second}")))
 
 
 def _decision(note: NodeNote) -> Hashable:
     return freeze(note.fields.get("key")), freeze(note.fields.get("slot"))
 
 
-def _of(note: NodeNote) -> str:
+def _which_decision(note: NodeNote) -> str:
     named = [f"{name} {show(note.fields[name])}" for name in ("key", "slot") if name in note.fields]
     return f" for {' and '.join(named)}" if named else ""

@@ -47,9 +47,9 @@ class StateMachineSafety(Promise):
             yield from islice(_gaps(notes), 1)
         first: dict[int, NodeNote] = {}
         for note in sorted(run.known("applied"), key=lambda note: note.time):
-            other = first.setdefault(note.fields["slot"], note)
-            if freeze(other.fields["value"]) != freeze(note.fields["value"]):
-                yield _difference(other, note)
+            earlier = first.setdefault(note.fields["slot"], note)
+            if freeze(earlier.fields["value"]) != freeze(note.fields["value"]):
+                yield _difference(earlier, note)
 
     check_so_far = check
 
@@ -73,15 +73,23 @@ def _slot(note: NodeNote) -> int:
 
 
 def _skipped(before: NodeNote, note: NodeNote) -> Broken:
-    one, other = _slot(before), _slot(note)
-    missing = f"slot {one + 1}" if other == one + 2 else f"slots {one + 1} to {other - 1}"
-    sentence = f"{note.node} applied slot {other} but skipped {missing}."
+    previous_slot, next_slot = _slot(before), _slot(note)
+    missing = (
+        f"slot {previous_slot + 1}"
+        if next_slot == previous_slot + 2
+        else f"slots {previous_slot + 1} to {next_slot - 1}"
+    )
+    sentence = f"{note.node} applied slot {next_slot} but skipped {missing}."
     return Broken(
-        KIND, sentence, ((before, f"it has reached slot {one}"), (note, f"it continues with slot {other}"))
+        KIND,
+        sentence,
+        ((before, f"it has reached slot {previous_slot}"), (note, f"it continues with slot {next_slot}")),
     )
 
 
-def _difference(one: NodeNote, other: NodeNote) -> Broken:
-    first, second = show(one.fields["value"]), show(other.fields["value"])
-    sentence = f"{one.node} applied {first} in slot {one.fields['slot']}, but {other.node} applied {second}."
-    return Broken(KIND, sentence, ((one, f"it applies {first}"), (other, f"it applies {second}")))
+def _difference(earlier: NodeNote, later: NodeNote) -> Broken:
+    first, second = show(earlier.fields["value"]), show(later.fields["value"])
+    sentence = (
+        f"{earlier.node} applied {first} in slot {earlier.fields['slot']}, but {later.node} applied {second}."
+    )
+    return Broken(KIND, sentence, ((earlier, f"it applies {first}"), (later, f"it applies {second}")))

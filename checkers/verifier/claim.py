@@ -222,10 +222,10 @@ def refuted_key(
     shown, key = show(certificate["key"]), identity(certificate["key"])
     if not claim.keyed and certificate["key"] is not None:
         raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
-    own = group(claim, operations).get(key)
-    if own is None:
+    on_key = group(claim, operations).get(key)
+    if on_key is None:
         raise RejectedError(f"The history has no operation on key {shown}, which the certificate names.")
-    return claim.of_key(key), own
+    return claim.of_key(key), on_key
 
 
 def describe(operation: Recorded) -> str:

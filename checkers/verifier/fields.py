@@ -54,7 +54,7 @@ def cited_operations(certificate: Mapping[str, Any], operations: Iterable[Operat
 
 def cited_notes(certificate: Mapping[str, Any], notes: Mapping[str, Sequence[NodeNote]]) -> list[NodeNote]:
     """Return the notes that `notes` names by node and line, each once."""
-    known = {(note.node, note.line): note for own in notes.values() for note in own}
+    known = {(note.node, note.line): note for node_notes in notes.values() for note in node_notes}
     cited = {}
     for entry in entries(certificate, "notes"):
         node, line = (entry.get("node"), entry.get("line")) if isinstance(entry, dict) else (None, None)

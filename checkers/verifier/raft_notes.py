@@ -88,7 +88,7 @@ def verify_held(
     leaders = certificate.get("leaders")
     if not isinstance(leaders, dict):
         raise RejectedError("The certificate's `leaders` must be an object.")
-    everything = [note for own in notes.values() for note in own]
+    everything = [note for node_notes in notes.values() for note in node_notes]
     if not everything:
         raise RejectedError("The run has no notes (events that its nodes report), so nothing was tested.")
     clusters = _clusters(notes)
@@ -117,8 +117,8 @@ def _clusters(notes: Mapping[str, Sequence[NodeNote]]) -> Mapping[str, str]:
     """Return the cluster of each node, named after the first member that states it."""
     stated = [
         (node, note.fields["cluster"])
-        for node, own in notes.items()
-        for note in own
+        for node, node_notes in notes.items()
+        for note in node_notes
         if note.kind == "recovered" and isinstance(note.fields.get("cluster"), (list, tuple))
     ]
     found: dict[str, str] = {}
@@ -143,8 +143,8 @@ def _two_leaders(notes: Sequence[NodeNote]) -> str | None:
     seen: dict[int, tuple[str, int]] = {}
     for term, node, incarnation in _leaders(notes):
         if seen.setdefault(term, (node, incarnation)) != (node, incarnation):
-            other = seen[term][0]
-            again = "again after a restart" if other == node else f"as well as {other}"
+            first_leader = seen[term][0]
+            again = "again after a restart" if first_leader == node else f"as well as {first_leader}"
             return f"{node} led term {term} {again}"
     return None
 
@@ -155,9 +155,9 @@ def _two_votes(notes: Sequence[NodeNote]) -> str | None:
         term, candidate = note.fields.get("term"), note.fields.get("for")
         if note.kind != "voted" or type(term) is not int or not isinstance(candidate, str):
             continue
-        other = cast.setdefault((note.node, term), candidate)
-        if other != candidate:
-            return f"{note.node} voted for {other} and for {candidate} in term {term}"
+        first_choice = cast.setdefault((note.node, term), candidate)
+        if first_choice != candidate:
+            return f"{note.node} voted for {first_choice} and for {candidate} in term {term}"
     return None
 
 

@@ -137,8 +137,10 @@ def _imports(extra: Path) -> bytes:
     """Return the module that lets a node import what this process can, but for its standard library."""
     standard = Path(sysconfig.get_path("stdlib")).resolve()
     paths = [Path(each).resolve() for each in sys.path]
-    own = [str(each) for each in paths if each not in (standard, standard / "lib-dynload") and each.exists()]
-    return IMPORTS.format(origin=str(extra.resolve().parent), paths=own).encode()
+    import_paths = [
+        str(each) for each in paths if each not in (standard, standard / "lib-dynload") and each.exists()
+    ]
+    return IMPORTS.format(origin=str(extra.resolve().parent), paths=import_paths).encode()
 
 
 def compiled_module(path: Path, source: bytes) -> bytes:

@@ -90,7 +90,7 @@ def main() -> None:
     try:
         folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
         with suppress(FileNotFoundError):  # `enter` distinguishes a failure from a concurrent clean-up
-            own(folder)
+            make_private(folder)
         archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
         content = read(archive, order["digest"])
         say({"booted": {"have": bool(content), "python": sys.version.split()[0]}})
@@ -207,7 +207,7 @@ def say(message: dict[str, Any]) -> None:
     os.write(1, json.dumps(message).encode() + b"\n")
 
 
-def own(folder: Path) -> None:
+def make_private(folder: Path) -> None:
     """Create or verify a folder that only this user can write to, and check its free space."""
     try:
         folder.mkdir(0o700)
@@ -225,7 +225,7 @@ def enter(folder: Path) -> FileIO:
     """Return the lock of our folder, which is made again if it was cleaned up meanwhile."""
     for _ in range(LOCK_RETRIES):
         with suppress(FileNotFoundError):
-            own(folder)
+            make_private(folder)
             return lock(folder)
     raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(folder))
 

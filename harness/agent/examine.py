@@ -100,7 +100,7 @@ class Examination:
         return None
 
     def _reach(self, name: str, places: Mapping[str, tuple[str, int]]) -> dict[str, str | None]:
-        others = {other: place for other, place in places.items() if other != name}
+        others = {peer: place for peer, place in places.items() if peer != name}
         for address, port in [*others.values()] * DATAGRAMS:
             with suppress(OSError):  # the other host reports what it has not received
                 self._datagrams.sendto(name.encode(), (address, port))
@@ -111,7 +111,7 @@ class Examination:
     ) -> dict[str, Any]:
         """Try what runs will do. `faults` maps each capability to why it is missing, or null."""
         address, port = places[name]
-        peers = {other: place[0] for other, place in places.items() if other != name}
+        peers = {peer: place[0] for peer, place in places.items() if peer != name}
         command = (sys.executable, "-I", "-S", str(self._folder / "agent.pyz"))
 
         def cut() -> None:

@@ -72,8 +72,8 @@ def without_colours(text: str) -> str:
 
 def last_sentence(lines: Sequence[str]) -> int | None:
     """Return the place of the last line that a program wrote in words, above any stack."""
-    own = next((at for at, line in enumerate(lines) if line.startswith(BACKTRACE)), len(lines))
-    return next((at for at in reversed(range(own)) if not _OF_A_STACK.match(lines[at])), None)
+    end_of_log = next((at for at, line in enumerate(lines) if line.startswith(BACKTRACE)), len(lines))
+    return next((at for at in reversed(range(end_of_log)) if not _OF_A_STACK.match(lines[at])), None)
 
 
 def begins_with_cause(lines: Sequence[str]) -> bool:
@@ -96,17 +96,17 @@ def excerpt(log: str) -> list[str]:
         return report
     if not causes:
         # A long stack must not crowd out the sentence above it.
-        said = last_sentence(lines)
-        is_far_up = said is not None and len(lines) - said > EXCERPT_LINES // 2
-        return lines[said:][:STACK_LINES] if is_far_up else lines[-EXCERPT_LINES:]
+        sentence = last_sentence(lines)
+        is_far_up = sentence is not None and len(lines) - sentence > EXCERPT_LINES // 2
+        return lines[sentence:][:STACK_LINES] if is_far_up else lines[-EXCERPT_LINES:]
     if reports := [at for at in causes if "BUG REPORT START" in lines[at]]:
         # Redis's own report is long, and may crash again.
         return lines[reports[-1] : reports[-1] + STACK_LINES]
     first = last = causes.pop()
     while causes and _words_among(lines[causes[-1] : first]) <= SAME_REPORT_LINES:
         first = causes.pop()
-    if lines[first].startswith(BACKTRACE) and (said := last_sentence(lines[: first + 1])) is not None:
-        return [lines[said], *lines[first : last + STACK_LINES]]  # the stack is ours, and says only where
+    if lines[first].startswith(BACKTRACE) and (sentence := last_sentence(lines[: first + 1])) is not None:
+        return [lines[sentence], *lines[first : last + STACK_LINES]]  # the stack is ours, and says only where
     return lines[first : last + STACK_LINES]
 
 

@@ -106,17 +106,17 @@ def clean(run: Path) -> dict[str, list[str]]:
 
     A run whose agent or guard is alive is left alone: without its controller it soon ends by itself.
     """
-    told: dict[str, list[str]] = {"cleaned": [], "going_on": []}
+    report: dict[str, list[str]] = {"cleaned": [], "going_on": []}
     with lock(run.parent):
-        for other in sorted(run.parent.glob(f"{RUN}*")):
-            if other.is_dir() and other != run:
-                mode, name = owner_of(other), other.name.removeprefix(RUN)
+        for other_run in sorted(run.parent.glob(f"{RUN}*")):
+            if other_run.is_dir() and other_run != run:
+                mode, name = owner_of(other_run), other_run.name.removeprefix(RUN)
                 if mode is None:
-                    told["cleaned"].append(name)
-                    undo(other)
+                    report["cleaned"].append(name)
+                    undo(other_run)
                 elif mode in SERVE:
-                    told["going_on"].append(name)
-    return told
+                    report["going_on"].append(name)
+    return report
 
 
 def end(run: Path) -> None:
@@ -155,7 +155,7 @@ def _words(pid: int, file: str) -> list[bytes]:
 def main() -> None:
     """Clean up after all earlier runs and this one, and report the result."""
     run = Path(sys.argv[2])
-    told = clean(run)
+    report = clean(run)
     shutil.rmtree(run)
     forget(run.parent, with_uploads=True)
-    os.write(1, json.dumps({"cleaned": told}).encode() + b"\n")
+    os.write(1, json.dumps({"cleaned": report}).encode() + b"\n")

@@ -79,10 +79,10 @@ def _subscribe_from_outside() -> socket.socket:
     while ancestor:
         for network in networks_of(ancestor):
             with suppress(OSError), ExitStack() as stack:
-                own = stack.enter_context(Path("/proc/self/ns/net").open("rb"))
-                other = stack.enter_context(network.open("rb"))
-                namespaces.enter(other.fileno(), namespaces.NETWORK)
-                stack.callback(_return_to, own.fileno())
+                home_namespace = stack.enter_context(Path("/proc/self/ns/net").open("rb"))
+                node_namespace = stack.enter_context(network.open("rb"))
+                namespaces.enter(node_namespace.fileno(), namespaces.NETWORK)
+                stack.callback(_return_to, home_namespace.fileno())
                 return _subscribe()
         ancestor = process_tree.parent_of(ancestor)
     raise OSError("The kernel does not report the exits of processes here.")

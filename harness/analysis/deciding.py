@@ -50,17 +50,23 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
         BudgetExceeded: the time or the memory is spent.
         UsageError: there is no such model, or none fits.
     """
-    own = options.own_model
-    name = (options.model or _guess(history, options, budget)) if own is None else ""
-    if own is None and (ours := built_in(name)):
+    user_model = options.own_model
+    name = (options.model or _guess(history, options, budget)) if user_model is None else ""
+    if user_model is None and (ours := built_in(name)):
         return name, ours()
     from ..plugins import registry  # noqa: PLC0415  our own models don't need it
 
-    if own is None:
+    if user_model is None:
         return name, registry.find("models", name).make()
-    model = registry.made(own) if isinstance(own, type) and issubclass(own, Model) else own
+    model = (
+        registry.made(user_model)
+        if isinstance(user_model, type) and issubclass(user_model, Model)
+        else user_model
+    )
     if not isinstance(model, Model):
-        raise UsageError(f"The model must be a name, a subclass of Model or an instance of one, not {own!r}.")
+        raise UsageError(
+            f"The model must be a name, a subclass of Model or an instance of one, not {user_model!r}."
+        )
     return model.name or type(model).__name__, model
 
 

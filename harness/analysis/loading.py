@@ -147,10 +147,10 @@ def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
     from splitbrain.checkers import models  # noqa: PLC0415  keeps --help fast
     from splitbrain.checkers.models.catalog import SEQUENTIAL  # noqa: PLC0415  as above
 
-    own = options.own_model
-    if own is not None:
-        is_built_in = models.is_built_in(own if isinstance(own, type) else type(own))
-        return [own.functions] if is_built_in else []
+    user_model = options.own_model
+    if user_model is not None:
+        is_built_in = models.is_built_in(user_model if isinstance(user_model, type) else type(user_model))
+        return [user_model.functions] if is_built_in else []
     return [entry.functions for entry in SEQUENTIAL if options.model in (None, entry.name)]
 
 
@@ -164,12 +164,13 @@ def _refuse_missing_keys(history: History) -> None:
         name = history.functions[f]
         first.setdefault(("" if name in REGISTER_FUNCTIONS else name, key == without), index)
     for (like, missing), index in first.items():
-        other = first.get((like, False))
-        if missing and other is not None:
+        counterpart = first.get((like, False))
+        if missing and counterpart is not None:
             raise HistoryError(
                 history.source,
                 None,
-                f"the {_placed(history, index)} has no key, and the {_placed(history, other)} has one. Give"
+                f"the {_placed(history, index)} has no key, and the {_placed(history, counterpart)} has "
+                "one. Give"
                 " all operations a key, or use --keyed no if they are about one object",
             )
 

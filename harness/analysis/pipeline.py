@@ -173,8 +173,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
     if (history.unread or history.log or _has_outer_fields(history)) and not of_run:
         from .interpretations.fields import try_other_readings  # noqa: PLC0415  only for such files
 
-        results[0], said = try_other_readings(results[0], case, stated, case_of)
-        remarks += said
+        results[0], reading_remarks = try_other_readings(results[0], case, stated, case_of)
+        remarks += reading_remarks
     result = results[0]
     if (
         result.valid is False
@@ -212,19 +212,19 @@ def case_of(history: History, options: CheckOptions, budget: Budget) -> HistoryT
 def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
     history, model = case.history, case.model
-    result, said = decide(case), list[str]()
+    result, new_remarks = decide(case), list[str]()
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
-        result, said = require_observations(result, history, model)
+        result, new_remarks = require_observations(result, history, model)
     if result.valid is True:
         source = hidden_violations.in_any_history if of_run else hidden_violations.in_a_file
         result, _ = reconsider(result, case, source)
     elif result.valid is False and not of_run:
         from .interpretations import false_violations  # noqa: PLC0415  only for invalid histories
 
-        result, said = reconsider(result, case, false_violations.in_a_file)
+        result, new_remarks = reconsider(result, case, false_violations.in_a_file)
     if result.valid is True:
-        said += unjudged_results(history, to_decide(model)).values()
-    remarks += said
+        new_remarks += unjudged_results(history, to_decide(model)).values()
+    remarks += new_remarks
     return _completed(result, case)
 
 

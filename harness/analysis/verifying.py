@@ -170,13 +170,13 @@ def differing_assumption(proof: Mapping[str, Any], recorded: Mapping[str, Any]) 
 
     `recorded` has the run's own values of some of `ASSUMPTIONS`; what it leaves out is not compared.
     """
-    for name, own in recorded.items():
+    for name, used in recorded.items():
         assumed = proof.get(name)
         # Compared as JSON, where true is not 1 and a tuple is a list.
-        if name in proof and json.dumps(assumed, sort_keys=True) != json.dumps(own, sort_keys=True):
+        if name in proof and json.dumps(assumed, sort_keys=True) != json.dumps(used, sort_keys=True):
             return (
                 f"The certificate assumes {_named(name, assumed)}, but the run was checked with"
-                f" {_named(name, own)}."
+                f" {_named(name, used)}."
             )
     return None
 

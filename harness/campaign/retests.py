@@ -227,10 +227,12 @@ def _after(verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night
 
 def _is_within(spec: RunSpec, test: Test) -> bool:
     """Return whether a stored run touches only what a test does. A campaign must reach no other system."""
-    own = prepare(test.options(seed=0)).spec
-    return (spec.system, spec.on, spec.hosts) == (own.system, own.on, own.hosts) and all(
-        spec.settings.get(name) == own.settings.get(name) for name in TARGET_SETTINGS
-    )
+    planned_spec = prepare(test.options(seed=0)).spec
+    return (spec.system, spec.on, spec.hosts) == (
+        planned_spec.system,
+        planned_spec.on,
+        planned_spec.hosts,
+    ) and all(spec.settings.get(name) == planned_spec.settings.get(name) for name in TARGET_SETTINGS)
 
 
 def _failed(

@@ -163,8 +163,8 @@ def summarise(
     if code in (VALID, MISSED):
         reason += _barely_searched([each for each in tests if each.too_few])
     outages = read_outages(campaign.folder)
-    told = [f"{each}." for each in outages if str(each) not in reason]
-    reason = " ".join([reason, *told[-MAX_LISTED_OUTAGES:]])
+    outage_sentences = [f"{each}." for each in outages if str(each) not in reason]
+    reason = " ".join([reason, *outage_sentences[-MAX_LISTED_OUTAGES:]])
     return {
         "version": 1,
         "valid": {INVALID: False, VALID: True, MISSED: True}.get(code, "unknown"),
@@ -221,12 +221,12 @@ def _conclude(
     """Return the exit code and the sentence that gives its reason. `crash` is one that left no run."""
     wanting = [each for each in found if each.is_wanting]
     expected = Counter(each.finding.state for each in found if each.night.is_failing and not each.is_wanting)
-    told = f" Expected findings: {_counted(expected)}." if expected else ""
+    about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
     if quiet := Counter(each.night.words for each in found if not each.night.is_failing):
-        told += f" Earlier findings: {_counted(quiet)}."
+        about_expected += f" Earlier findings: {_counted(quiet)}."
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
     if others := sorted(excused - {each.finding.kind for each in found}):
-        told += (
+        about_expected += (
             f" The runs of the known findings also had {', '.join(others)}. That doesn't fail the campaign "
             "either, although it may be another bug."
         )
@@ -249,13 +249,13 @@ def _conclude(
         interrupted=interrupted,
     )
     if crash and not wanting:
-        return INVALID, crash + told
+        return INVALID, crash + about_expected
     if broken and summary.valid is not False:
         counted = plural(len(broken), "run")
-        return HARNESS, f"{counted} could not be carried out. The first: {broken[0].reason}{told}"
+        return HARNESS, f"{counted} could not be carried out. The first: {broken[0].reason}{about_expected}"
     if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
-        return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{told}"
-    return summary.exit_code, summary.reason + told
+        return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{about_expected}"
+    return summary.exit_code, summary.reason + about_expected
 
 
 def _settling(run: RunResult, folder: Path) -> str:

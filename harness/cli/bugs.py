@@ -174,8 +174,8 @@ def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, j
                 if search not in results.known:
                     what = f"{search.system} {' and '.join(search.bugs) or 'without a bug'} on {search.on}"
                     elapsed = monotonic() - begun
-                    told = f"{elapsed:6.0f} s  search {place + 1} of {len(listed)}: {what}"
-                    line.say(told, elapsed, at_once=True)
+                    progress_line = f"{elapsed:6.0f} s  search {place + 1} of {len(listed)}: {what}"
+                    line.say(progress_line, elapsed, at_once=True)
                     results.add(carry_out(search, store, options["jobs"] or cores()))
         except KeyboardInterrupt:
             cut_short = True

@@ -56,10 +56,10 @@ def _fields(
     context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
     pairs = _pairs(context, parameter, texts)
-    for own, _ in pairs:
-        if own not in MAPPABLE:
+    for role, _ in pairs:
+        if role not in MAPPABLE:
             raise click.BadParameter(
-                f"{own} is not a field of splitbrain; the fields are {', '.join(MAPPABLE)}"
+                f"{role} is not a field of splitbrain; the fields are {', '.join(MAPPABLE)}"
             )
     return pairs
 

@@ -107,8 +107,8 @@ def clean(
         report.done += [f"Removed {data_name}_*." for data_name in removal.removed]
         report.left += removal.failures
         report.kept += removal.kept
-    said = "\n".join([*report.done, *report.kept, *report.left]) or "splitbrain has left nothing behind."
-    emit(json.dumps(asdict(report)) if json_output else said)
+    summary = "\n".join([*report.done, *report.kept, *report.left]) or "splitbrain has left nothing behind."
+    emit(json.dumps(asdict(report)) if json_output else summary)
     return UNKNOWN if report.left else VALID
 
 
@@ -140,8 +140,8 @@ def _doubt(record: UndoRecord, command: str) -> str:
 
 def _end_fault(record: UndoRecord, fault: str, report: _Report) -> None:
     endpoints, order = {each.url: each for each in endpoints_of(record.settings)}, record.undo[fault]
-    own = endpoints.get(order["environment"]["SPLITBRAIN_URL"])
-    password = "" if own is None else own.password
+    known_endpoint = endpoints.get(order["environment"]["SPLITBRAIN_URL"])
+    password = "" if known_endpoint is None else known_endpoint.password
     shell = Shell(order["folder"], order["environment"], password, scrubber(endpoints.values()), None)
     outcome = shell.run(order["command"], order["timeout"])
     if outcome["code"] == 0:

@@ -116,14 +116,14 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     )
     search = RealSearch(space, store, budget, options["first"], main=_warm_main())
     is_known = known_findings(store, search.progress.former_ids)
-    told: set[str] = set()
+    announced: set[str] = set()
     if warning := search.warning_about_time():
         click.echo(warning, err=True)
     with LiveLine() as line:
 
         def is_enough(now: Progress) -> bool:
-            if news := now.left_out.keys() - told:
-                told.update(news)
+            if news := now.left_out.keys() - announced:
+                announced.update(news)
                 click.echo(left_out_in_words(news, now.left_out[min(news)]), err=True)
             counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
             text = progress_line(seconds=now.seconds, running=now.running, **counts)

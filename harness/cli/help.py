@@ -262,8 +262,8 @@ class OptionsByTopic(click.Command):
             write_section(formatter, "Main options", main, f"{self.name} {VERBS[self.name].example}")
             return
         for topic in TOPICS[str(self.name)]:
-            if own := [records.pop(each) for each in topic.options.split() if each in records]:
-                write_section(formatter, topic.title, own, f"{self.name} {topic.example}")
+            if topic_records := [records.pop(each) for each in topic.options.split() if each in records]:
+                write_section(formatter, topic.title, topic_records, f"{self.name} {topic.example}")
         write_section(formatter, "Other options", list(records.values()))
 
 

@@ -201,8 +201,8 @@ def _show(
     repetition = regression.shown
     trace = "same as recorded" if repetition.same else "differs from the recorded one"
     if options["narrative"]:
-        told = render_narrative(repetition.case, repetition.outcome, repetition.assessment)
-        click.echo(told, err=json_output)
+        story = render_narrative(repetition.case, repetition.outcome, repetition.assessment)
+        click.echo(story, err=json_output)
     if options["svg"] is not None:
         drawn = render_lamport(repetition.case, repetition.outcome, repetition.assessment)
         write_text(options["svg"], drawn)
@@ -234,8 +234,8 @@ def _run_again(
     prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
     verdict, again = show_run(prepared, store, json_output=json_output)
     if is_simulated(record.spec.on):
-        one, other = record.outcome, read_record(again).outcome
-        same = one is not None and other is not None and one.trace == other.trace
+        original, repeated = record.outcome, read_record(again).outcome
+        same = original is not None and repeated is not None and original.trace == repeated.trace
         click.echo(
             f"This run was identical to {directory.path}, step for step."
             if same

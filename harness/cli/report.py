@@ -50,8 +50,10 @@ def report(
     The page of a file is written beside it, as FILE.report.html.
     """
     asked = CheckOptions(**options)
-    if asked != CheckOptions() and (own := next(filter(is_run, runs), None)):
-        raise UsageError(f"{own} is a run, which records how it is checked; those options are for a history.")
+    if asked != CheckOptions() and (stored_run := next(filter(is_run, runs), None)):
+        raise UsageError(
+            f"{stored_run} is a run, which records how it is checked; those options are for a history."
+        )
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")

@@ -139,8 +139,8 @@ def _with_stories(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, An
     stories: dict[str, str] = {}
     for finding in findings(index, datetime.now(UTC).date()):
         if (story := read_story(finding.replay)) and story.brief:
-            told = f"The smallest run of its finding, {finding.id}:\n\n{story.brief}\n\n{finding.command}"
-            stories |= {run["path"]: told for run in runs_of(index, finding)}
+            text = f"The smallest run of its finding, {finding.id}:\n\n{story.brief}\n\n{finding.command}"
+            stories |= {run["path"]: text for run in runs_of(index, finding)}
     return [{**run, "story": stories.get(run["path"], "")} for run in runs]
 
 
@@ -201,8 +201,8 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
             freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
         index.refresh(time.time_ns())
     done = "would be removed" if dry_run else "were removed"
-    told = f"{len(chosen):,} of {len(every):,} stored runs {done}, to free {freed / 10**6:,.0f} MB."
-    emit(f"Cleaning up {store}: {told if chosen or freed else 'there is no old run to remove.'}")
+    summary = f"{len(chosen):,} of {len(every):,} stored runs {done}, to free {freed / 10**6:,.0f} MB."
+    emit(f"Cleaning up {store}: {summary if chosen or freed else 'there is no old run to remove.'}")
 
 
 def _prunable(

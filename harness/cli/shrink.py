@@ -117,7 +117,7 @@ def how_to_shrink(directory: RunDirectory) -> str:
 
 def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
     """Write and print the result of shrinking, and return the exit code."""
-    replayed, told = write_failure(shrunk.case, output)
+    replayed, story = write_failure(shrunk.case, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
     run, command = output.with_suffix(RUN_SUFFIX), shlex.join(["splitbrain", "replay", str(output)])
     how = "nothing simpler fails" if shrunk.complete else "stopped early, so a smaller one may exist"
@@ -137,7 +137,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
         }
         emit(json.dumps(document))
     else:
-        emit(f"{told}\nstory:   {written[1]}\ndiagram: {written[2]}\nrun:     {run}\nrepeat:  {command}")
+        emit(f"{story}\nstory:   {written[1]}\ndiagram: {written[2]}\nrun:     {run}\nrepeat:  {command}")
     return INVALID
 
 

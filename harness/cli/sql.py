@@ -116,9 +116,9 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
         dropped, kept = remove_leftovers(
             engine, endpoint, named=data_names_in(options["names"]), accepted=accepted
         )
-        said = "\n".join([f"Dropped {', '.join(dropped)}."] * bool(dropped) + kept)
-        said = said or f"{endpoint} has no table that splitbrain made."
-        emit(json.dumps({"dropped": dropped, "kept": kept}) if json_output else said)
+        summary = "\n".join([f"Dropped {', '.join(dropped)}."] * bool(dropped) + kept)
+        summary = summary or f"{endpoint} has no table that splitbrain made."
+        emit(json.dumps({"dropped": dropped, "kept": kept}) if json_output else summary)
         return VALID
     if options["names"]:
         raise UsageError(

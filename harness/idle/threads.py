@@ -143,7 +143,11 @@ def out_of_reach(launcher: int) -> str:
     for thread in _started_by(launcher):
         processes.setdefault(thread.parents[1], []).append(thread)
     # A child may have inherited a timer that its parent keeps.
-    has_keeper = any(_read(thread / "comm").strip() == KEEPER for own in processes.values() for thread in own)
+    has_keeper = any(
+        _read(thread / "comm").strip() == KEEPER
+        for process_threads in processes.values()
+        for thread in process_threads
+    )
     for process, threads in processes.items():
         name = _read(process / "comm").strip()
         try:

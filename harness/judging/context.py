@@ -167,11 +167,11 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
 def _cut_in_words(links: Collection[tuple[str, str]]) -> str:
     """Describe cut links, such as "n1 cut off from n2 and n3" or "n1 can't send to n2"."""
     if all((target, source) in links for source, target in links):
-        clauses, told = [], set[str]()
+        clauses, mentioned = [], set[str]()
         for sources, targets in _by_targets(links):
-            if left := [each for each in targets if each not in told]:
+            if left := [each for each in targets if each not in mentioned]:
                 clauses.append(f"{listed(sources)} cut off from {listed(left)}")
-            told.update(sources)
+            mentioned.update(sources)
         return "; ".join(clauses)
     return "; ".join(
         f"{listed(senders)} can't send to {listed(receivers)}" for senders, receivers in _by_targets(links)

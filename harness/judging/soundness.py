@@ -52,8 +52,8 @@ def _seeded(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
     if not bugs:
         return []
     found = any(each.valid is False for each in results)
-    told = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
-    return [Gate("seeded-bug-found", held=found, observed=told)]
+    sentence = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
+    return [Gate("seeded-bug-found", held=found, observed=sentence)]
 
 
 def _repetition(outcome: Outcome) -> list[Gate]:

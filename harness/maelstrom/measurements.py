@@ -31,7 +31,12 @@ def measure_programs(
 ) -> dict[str, float]:
     """Return the messages between servers for each operation, and the stable latencies in milliseconds."""
     measured: dict[str, float] = {}
-    counts = [note.fields.get("messages") for own in notes.values() for note in own if note.kind == MESSAGES]
+    counts = [
+        note.fields.get("messages")
+        for node_notes in notes.values()
+        for note in node_notes
+        if note.kind == MESSAGES
+    ]
     if counts and len(history) and all(type(each) is int for each in counts):
         measured["messages_per_operation"] = round(sum(filter(None, counts)) / len(history), 2)
     latencies = sorted(stable_latencies(history)) if issubclass(workload, Broadcast | GSet) else []

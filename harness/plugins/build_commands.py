@@ -63,5 +63,7 @@ def build(command: str, folder: Path) -> None:
     )
     if done.returncode:
         lines = done.stdout.decode(errors="replace").splitlines()[-QUOTED_LINES:]
-        told = "".join(f"\n  {line}" for line in lines)
-        raise UsageError(f"The build `{command}` failed in {folder}, with exit code {done.returncode}.{told}")
+        indented = "".join(f"\n  {line}" for line in lines)
+        raise UsageError(
+            f"The build `{command}` failed in {folder}, with exit code {done.returncode}.{indented}"
+        )

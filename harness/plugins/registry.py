@@ -293,7 +293,7 @@ def made(value: Any, *arguments: Any) -> Any:
     except Exception as error:
         if is_ours(value):
             raise
-        raise UsageError(f"{_place(value, error)} can't be built: {_told(error)}.") from error
+        raise UsageError(f"{_place(value, error)} can't be built: {_error_text(error)}.") from error
 
 
 @contextlib.contextmanager
@@ -317,7 +317,7 @@ def answering_for(value: type) -> Iterator[None]:
         uncallable = isinstance(error, TypeError) and str(error).startswith(f"{value.__qualname__}.")
         if is_ours(value) or not (uncallable or line_of(source_of(value), error)):
             raise
-        raise UsageError(f"{_place(value, error)} raised {_told(error)}.") from error
+        raise UsageError(f"{_place(value, error)} raised {_error_text(error)}.") from error
 
 
 class Shipment(NamedTuple):
@@ -381,7 +381,9 @@ def _from_reference(kind: str, reference: str, beside: type | Path | None) -> Pl
     try:
         module = importlib.import_module(place)
     except Exception as error:
-        raise UsageError(f"The {KINDS[kind].word} {reference} can't be imported: {_told(error)}.") from error
+        raise UsageError(
+            f"The {KINDS[kind].word} {reference} can't be imported: {_error_text(error)}."
+        ) from error
     value = _attribute(module, attribute, reference, kind)
     return Plugin(value.name, reference, None, value)
 
@@ -418,7 +420,7 @@ def _module_from_file(kind: str, path: Path, named_by: Path | None) -> Any:
     except (Exception, SystemExit) as error:
         line = line_of(str(path), error)
         where = f"{path}, line {line}," if line else str(path)
-        why = _missing(error) if isinstance(error, ModuleNotFoundError) else _told(error)
+        why = _missing(error) if isinstance(error, ModuleNotFoundError) else _error_text(error)
         if isinstance(error, ModuleNotFoundError) and any(path.parent.glob(f"{error.name}*")):
             why += f"; name it in an import statement, or set PYTHONPATH={path.parent}"
         raise UsageError(f"{where} can't be loaded: {why}.") from error
@@ -444,9 +446,9 @@ def _fitting(kind: str, value: Any, reference: str) -> Any:
         value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
     if not isinstance(value, type) or not _is_a(value, wanted.base):
         others = [each.word for each in KINDS.values() if _is_a(value, each.base)]
-        told = f"it is a {others[0]}, not a" if others else "it is not a"
+        mismatch = f"it is a {others[0]}, not a" if others else "it is not a"
         base = wanted.base.replace(":", ".")
-        raise UsageError(f"{reference} can't be used as a {wanted.word}: {told} subclass of {base}.")
+        raise UsageError(f"{reference} can't be used as a {wanted.word}: {mismatch} subclass of {base}.")
     for name, form in wanted.attributes.items():
         if not any(_has(value, each, form, wanted.base) for each in (name, INSTEAD.get(name, name))):
             found = getattr(value, name, None)
@@ -507,10 +509,10 @@ def _place(value: type, error: BaseException) -> str:
 def _missing(error: ModuleNotFoundError) -> str:
     """Name a module that is not installed, with its package if it is a known client library."""
     package = CLIENT_LIBRARIES.get(error.name or "")
-    return _told(error) + (f"; install it with `pip install {package}`" if package else "")
+    return _error_text(error) + (f"; install it with `pip install {package}`" if package else "")
 
 
-def _told(error: BaseException) -> str:
+def _error_text(error: BaseException) -> str:
     """Name an exception on one line."""
     message = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
     return f"{type(error).__name__}: {message}" if message else type(error).__name__

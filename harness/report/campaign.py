@@ -152,9 +152,9 @@ def rate_of(finding: Mapping[str, Any]) -> str:
     here = finding["in_campaign"]
     first = finding["first"]
     since = f"since {first['at'][:10]}" + (f" (commit {first['revision']})" if first["revision"] else "")
-    told = "for the first time" if here["first"] else since
+    when = "for the first time" if here["first"] else since
     replay = " and its replay" if (finding.get("nights") or [{}])[-1].get("showed") else ""
-    return f"{here['runs']:,} of {plural(here['of'], 'run')}{replay}, {told}"
+    return f"{here['runs']:,} of {plural(here['of'], 'run')}{replay}, {when}"
 
 
 def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict[str, str]]]:
@@ -185,11 +185,13 @@ def render_campaign_junit(summary: Mapping[str, Any]) -> str:
 
 def _finding_case(finding: Mapping[str, Any]) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
-    told = f"{heading_of(finding)} ({finding['told']}): {finding['sentence']} Repeat it: {finding['command']}"
+    message = (
+        f"{heading_of(finding)} ({finding['told']}): {finding['sentence']} Repeat it: {finding['command']}"
+    )
     outcome = "failure" if finding["wanting"] else "" if finding["change"] == "gone" else "skipped"
     details = [*(finding["brief"] or finding["replayed"]).splitlines(), "", finding["command"]]
     # CI follows a case by its name, and a title may change with the next run.
-    return JunitCase("findings", finding["id"], outcome, told, details)
+    return JunitCase("findings", finding["id"], outcome, message, details)
 
 
 def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
@@ -243,17 +245,17 @@ def render_dry_run(dry_run: Mapping[str, Any]) -> str:
         for each in dry_run["tests"]
     ]
     head = f"{dry_run['plan']} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
-    told = [
+    sentences = [
         f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(each)}."
         for each in dry_run["canaries"]
     ]
-    told += (
+    sentences += (
         [f"The campaign would first replay the findings {', '.join(dry_run['replays'])}."]
         if dry_run["replays"]
         else []
     )
-    told += [f"The campaign would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
-    lines = [line for each in (*told, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
+    sentences += [f"The campaign would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
+    lines = [line for each in (*sentences, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 
 

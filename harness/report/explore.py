@@ -78,8 +78,8 @@ def render_campaign(
     worst, *others = verdict["violations"]
     found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
     for each in others:
-        told = f"Also {title_of(each)}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
-        found += wrap(told, width, rest=GAP)
+        sentence = f"Also {title_of(each)}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
+        found += wrap(sentence, width, rest=GAP)
         if each["file"] not in (None, worst["file"]):
             found.append(f"{GAP}splitbrain replay {shlex.quote(each['file'])}")
     for known in verdict.get("known", ()):
@@ -145,13 +145,13 @@ def _searched(verdict: Mapping[str, Any], width: int) -> list[str]:
     seconds = verdict["virtual_hours"] * 3600
     simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
     runs, first = verdict["runs"], verdict["first_seed"]
-    told = f"The search made {plural(runs, 'run')}"
+    sentence = f"The search made {plural(runs, 'run')}"
     if runs:
-        told += f" (seed {first})" if runs == 1 else f" (seeds {first} to {first + runs - 1})"
-    told += f" in {verdict['seconds']:.1f} s"
-    told += f" ({simulated} of simulated time)" if seconds >= 1 else ""
+        sentence += f" (seed {first})" if runs == 1 else f" (seeds {first} to {first + runs - 1})"
+    sentence += f" in {verdict['seconds']:.1f} s"
+    sentence += f" ({simulated} of simulated time)" if seconds >= 1 else ""
     looked = not verdict["violations"] and verdict["runs"] and "extent" in verdict
-    return wrap(f"{told}: {extent_in_words(verdict['extent'])}" if looked else f"{told}.", width)
+    return wrap(f"{sentence}: {extent_in_words(verdict['extent'])}" if looked else f"{sentence}.", width)
 
 
 def _seeds(seeds: Sequence[int], count: int = 0) -> str:

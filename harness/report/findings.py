@@ -133,8 +133,8 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
         lines += wrap(f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}.", width, "    ")
         lines += [f"    {printable(each.command)}", ""]
     states = Counter(map(_counted_as, sorted(found, key=lambda each: STATES.index(each.state))))
-    told = ", ".join(f"{count:,} {state}" for state, count in states.items())
-    lines.append(f"{plural(len(found), 'finding')}{told and f': {told}'}.")
+    by_state = ", ".join(f"{count:,} {state}" for state, count in states.items())
+    lines.append(f"{plural(len(found), 'finding')}{by_state and f': {by_state}'}.")
     if found and found[0].state in OPEN_STATES:
         lines.append(command_line("next", "findings", "show", found[0].id, "--store", store))
     if damaged:

@@ -52,13 +52,13 @@ def _cleaned(report: Report) -> str:
 
 
 def _checked(report: Report) -> str:
-    told, clock = report.told, report.clock
-    parts = [f"Python {told['python']}", f"user {told['user']}", f"{told['free'] / 1e9:.1f} GB free"]
+    facts, clock = report.told, report.clock
+    parts = [f"Python {facts['python']}", f"user {facts['user']}", f"{facts['free'] / 1e9:.1f} GB free"]
     if clock is not None:
         parts.append(f"clock {clock.wall / 1e6:+.1f} ms (give or take {clock.margin / 1e6:.1f})")
-    lacks = {FAULTS[name]: why for name, why in told["faults"].items() if why is not None and name in FAULTS}
-    if not told["netem"]:
-        lacks["tc, so proxies slow links down instead"] = told.get(
+    lacks = {FAULTS[name]: why for name, why in facts["faults"].items() if why is not None and name in FAULTS}
+    if not facts["netem"]:
+        lacks["tc, so proxies slow links down instead"] = facts.get(
             "tc", "This kernel has no netem, the Linux module that delays and drops packets."
         )
     return ", ".join(parts) + "".join(f"\n    no {what}: {why}" for what, why in lacks.items())

@@ -209,14 +209,16 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> st
     further = f"a longer {option} may find a smaller plan"
     effort = f"({runs}; {'no smaller plan failed reliably' if shrunk['complete'] else further})"
     before, after = size_in_words(shrunk["before"]), size_in_words(shrunk["after"], faults)
-    failed, of = shrunk["original"]
+    failed, tried = shrunk["original"]
     lines = [
         f"Shrunk from {before} to {after} {effort}."
         if shrunk["reduced"]
         else f"Not reduced: {before} {effort}."
     ]
-    if of and shrunk["reduced"]:
-        lines.append(f"The original plan of faults caused the violation in {failed} of {plural(of, 'run')}.")
+    if tried and shrunk["reduced"]:
+        lines.append(
+            f"The original plan of faults caused the violation in {failed} of {plural(tried, 'run')}."
+        )
     lines.append(
         f"This plan causes the violation ({kind}) in {shrunk['failed']} of {shrunk['of']} runs."
         if shrunk["of"]
@@ -262,9 +264,9 @@ def on_ext4(shrunk: Mapping[str, Any]) -> str:
     """Say whether a shrunk failure also shows on the milder disk, if that was tried."""
     if not shrunk.get("on_ext4"):
         return ""
-    failed, of = shrunk["on_ext4"]
+    failed, tried = shrunk["on_ext4"]
     showed = f"It also showed in {failed} of" if failed else "It did not show in"
-    return f"{showed} {plural(of, 'run')} on a disk like ext4 with its default options (--disk ext4)."
+    return f"{showed} {plural(tried, 'run')} on a disk like ext4 with its default options (--disk ext4)."
 
 
 def _fault(fault: Mapping[str, Any]) -> str:

@@ -33,10 +33,10 @@ def render_runs(
         if each["verdict"] in NOT_PASSED:
             lines += wrap(shorten(printable(_titled_reason(each)), 3 * width), width, "    ", "    ")
     total = sum(counts.values())
-    told = ", ".join(f"{count:,} {word}" for word, count in counts.items() if count)
+    by_verdict = ", ".join(f"{count:,} {word}" for word, count in counts.items() if count)
     shown = f" The newest {len(runs):,} runs are listed." if 0 < len(runs) < total else ""
     kinds = legend((kind for each in runs for kind in each["kinds"].split()), width)
-    return joined([lines, kinds, [f"{plural(total, 'run')}{told and f': {told}'}.{shown}"]])
+    return joined([lines, kinds, [f"{plural(total, 'run')}{by_verdict and f': {by_verdict}'}.{shown}"]])
 
 
 def verdict_of(run: Mapping[str, Any]) -> str:

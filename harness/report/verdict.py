@@ -114,10 +114,10 @@ def with_witness(
     from .witness.view import witness_of  # noqa: PLC0415  as above
 
     witness = witness_of(violation, context)
-    told = "".join(witness.summary.split()) in "".join("".join(head).split())
+    is_in_heading = "".join(witness.summary.split()) in "".join("".join(head).split())
     summary = (
         []
-        if told
+        if is_in_heading
         else wrap(f"{title or kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
     )
     head = [*head, *summary, *(wrap(witness.where, width, GAP) if witness.where else [])]
@@ -218,8 +218,8 @@ def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int)
         witness = witness_of(violation, verdict.get("context"))
         title = wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, rest=GAP)
         if violation is firsts[0]:
-            told = str(violation.get("summary")) in str(verdict.get("reason"))
-            title = [*head, *([] if told else indented(title))]
+            is_in_reason = str(violation.get("summary")) in str(verdict.get("reason"))
+            title = [*head, *([] if is_in_reason else indented(title))]
         yield [*title, *(wrap(witness.where, width, GAP) if witness.where else [])]
         yield indented(render_witness(witness, width - len(GAP)))
     others = [each for each in violations if not any(each is first for first in firsts)]
@@ -250,20 +250,20 @@ def _counted(counts: Mapping[str, int]) -> str:
 
 def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> list[str]:
     """Say how much was checked under which faults; with `verbose` also by which methods."""
-    told = f"Checked {plural(int(verdict.get('operations') or 0), 'operation')}"
-    told += f" of {verdict['file']}" if "file" in verdict else ""
-    told += f" against the model {verdict['model']}" if verdict.get("model") else ""
+    sentence = f"Checked {plural(int(verdict.get('operations') or 0), 'operation')}"
+    sentence += f" of {verdict['file']}" if "file" in verdict else ""
+    sentence += f" against the model {verdict['model']}" if verdict.get("model") else ""
     if "faults" in (context := verdict.get("context") or {}):
         counts = Counter(each["fault"] for each in context["faults"])
         kinds = _counted(counts)
-        told += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
+        sentence += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
     gates = verdict.get("gates", ())
     passed = gates and all(each.get("held") for each in gates) and (verbose or verdict["valid"] is not False)
     summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""
     if "faults" in context:
-        lines = _with_reach(f"{told}.", summary, verdict, width - len(GAP), verbose=verbose)
+        lines = _with_reach(f"{sentence}.", summary, verdict, width - len(GAP), verbose=verbose)
     else:
-        lines = wrap(f"{told}. {summary}".strip(), width - len(GAP))
+        lines = wrap(f"{sentence}. {summary}".strip(), width - len(GAP))
     checks = verdict.get("checks", ()) if verbose else ()
     names = max((len(str(check.get("checker"))) for check in checks), default=0)
     for check in checks:
@@ -285,17 +285,17 @@ def _method_in_words(method: str | None) -> str:
 
 
 def _with_reach(
-    told: str, summary: str, verdict: Mapping[str, Any], width: int, *, verbose: bool
+    sentence: str, summary: str, verdict: Mapping[str, Any], width: int, *, verbose: bool
 ) -> list[str]:
     """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
     from .tested import exposure_in_words, fault_lines, not_tested_in_words  # noqa: PLC0415  only for runs
 
     coverage, faults, left_out = verdict.get("coverage") or {}, verdict["context"]["faults"], ""
     if verdict["valid"] is True and "exposure" in coverage:
-        told += f" {exposure_in_words(coverage['exposure'])}" if faults else ""
+        sentence += f" {exposure_in_words(coverage['exposure'])}" if faults else ""
         left_out = not_tested_in_words(coverage["not_tested"])
     return [
-        *wrap(f"{told} {summary}".strip(), width),
+        *wrap(f"{sentence} {summary}".strip(), width),
         *(fault_lines(faults, width) if verbose else ()),
         *(wrap(left_out, width) if left_out else ()),
     ]
@@ -314,8 +314,8 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
         from .sanity_checks import availability_limit, observed_text  # noqa: PLC0415  only runs have any
     for gate in gates if everything else ():
         if not gate.get("held"):
-            told = shorten(observed_text(gate), 4 * width).removesuffix(".")
-            yield from wrap(f"{gate.get('gate')}: {told}.", width, "- ")
+            observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
+            yield from wrap(f"{gate.get('gate')}: {observed}.", width, "- ")
     for each in verdict.get("requirements", ()):
         figure = "not measured" if each["observed"] is None else f"measured: {number(each['observed'])}"
         yield from wrap(

@@ -26,7 +26,7 @@ class RunningClients(AdapterClients):
         self._endpoints = cluster.placement
         super().open(cluster)
 
-    def _told(self, message: dict[str, Any]) -> None:
+    def _on_message(self, message: dict[str, Any]) -> None:
         if "connected" in message:
             self._endpoints.remarks = tuple(message["connected"])
             announce([*message["connected"], *message["warnings"]])
@@ -35,7 +35,7 @@ class RunningClients(AdapterClients):
         elif "refused" in message:
             self._endpoints.note_refusal()
         else:
-            super()._told(message)
+            super()._on_message(message)
 
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
         if isinstance(body["key"], str):  # no other has our prefix

@@ -47,7 +47,9 @@ class Endpoints(Placement):
         self._keys: set[str] = set()
         self._lists_keys = True
         self._endpoints = dict(zip(nodes, endpoints_of(record.settings), strict=False))
-        self._commands = {name: own for name, own in commands_of(record.settings).items() if name in planned}
+        self._commands = {
+            name: command for name, command in commands_of(record.settings).items() if name in planned
+        }
         self._on: dict[str, tuple[str, str]] = {}
         """The name and the node of each occurrence that has yet to be ended."""
         self._baseline: ProbeBaseline | None = None

@@ -58,7 +58,7 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
             raise only_for_projects(name, system.name)
     if IMAGE in settings and PROGRAM in settings:
         raise UsageError("--image and --program can't be combined; leave one out.")
-    own = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
+    declared = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
     of_roles = {f"{IMAGE}.{name}": role.image for name, role in roles_of(system).items() if role.image}
     for name in filter(is_build_setting, settings):
         if name not in (*of_roles, *(BUILD_SETTINGS if len(of_roles) < len(system.roles) else ())):
@@ -66,11 +66,11 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
             raise UsageError(
                 f"The setting {name} applies to no role of {system.name}{can_be * bool(of_roles)}."
             )
-    own |= of_roles
+    declared |= of_roles
     beside = Path(source_of(system)).parent
     builds = {
         name: _parse(name, text, beside)
-        for name, text in own.items()
+        for name, text in declared.items()
         if isinstance(text, str) and name not in settings
     }
     return builds | {
@@ -128,8 +128,8 @@ def describe_builds(system: type[Servers], settings: Mapping[str, Any], role: st
     builds = asked_builds(system, settings)
     if compose_files(system):
         return [{}] * (1 + (UPGRADE_TO in settings))  # its role has them
-    if own := builds.get(f"{IMAGE}.{role}"):
-        return [_describe(system, own)]
+    if role_image := builds.get(f"{IMAGE}.{role}"):
+        return [_describe(system, role_image)]
     first = builds.get(IMAGE) or builds.get(PROGRAM)
     return [
         _describe(system, build)

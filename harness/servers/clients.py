@@ -47,8 +47,8 @@ def check_none_exited(cluster: ProcessCluster) -> None:
     for event in cluster.events:
         if isinstance(event, NodeExited):
             command = " ".join(cluster.launches[event.node]["start"])
-            told = f"{event.node} exited before it served: {event.status}. Its command was `{command}`."
-            raise UsageError(with_log(told, event.log))
+            message = f"{event.node} exited before it served: {event.status}. Its command was `{command}`."
+            raise UsageError(with_log(message, event.log))
 
 
 def refuse_for_servers(cluster: ProcessCluster, ticket: int, action: base.Action) -> bool:
@@ -110,7 +110,7 @@ class AdapterClients(Clients):
             cluster.skipper.launchers[CLIENTS] = self._process.pid
         os.close(its_input)
         os.close(its_output)
-        self._pipe = JsonPipe(self._selector, read, write, self._told, self._ended)
+        self._pipe = JsonPipe(self._selector, read, write, self._on_message, self._ended)
         self._pipe.write({**first, "path": sys.path})
 
     def form(self, roles: Collection[str], *, are_all_up: bool) -> Collection[str]:
@@ -191,7 +191,7 @@ class AdapterClients(Clients):
             return True
         return False
 
-    def _told(self, message: dict[str, Any]) -> None:
+    def _on_message(self, message: dict[str, Any]) -> None:
         if "leads" in message:
             node, term = message["leads"], message["term"]
             fields = {"leads": False} if term is None else {"leads": True, "term": term}

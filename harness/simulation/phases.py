@@ -81,11 +81,11 @@ class Load:
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
         """Tell the workload the notes that it awaits, as far as they are new."""
-        for node, own in notes.items() if self._workload.awaited_notes else ():
-            for note in own[self._heard.get(node, 0) :]:
+        for node, node_notes in notes.items() if self._workload.awaited_notes else ():
+            for note in node_notes[self._heard.get(node, 0) :]:
                 if note.kind in self._workload.awaited_notes:
                     self._workload.take_note(node, note.kind, note.fields)
-            self._heard[node] = len(own)
+            self._heard[node] = len(node_notes)
 
 
 @dataclass(frozen=True, slots=True)

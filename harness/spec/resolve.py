@@ -162,8 +162,8 @@ def resolve_parts(
         raise UsageError(f"{str(error).removesuffix('.')}.") from error
     with registry.answering_for(system):
         promised = system.promised(workload.name, {**system.settings, **(settings or {})})
-    own = promised if workload.model or not workload.promises else ()
-    of_history = tuple(dict.fromkeys(name for name in (*own, *asked) if name in CONSISTENCY))
+    system_promises = promised if workload.model or not workload.promises else ()
+    of_history = tuple(dict.fromkeys(name for name in (*system_promises, *asked) if name in CONSISTENCY))
     if of_history and not workload.model:
         raise UsageError(
             f"The workload {workload.name} has no `model`, which is needed to check that {system.name} is "

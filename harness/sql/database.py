@@ -211,10 +211,10 @@ class Database:
         read, deadline = FINAL_READS[0], time.monotonic() + seconds
         while time.monotonic() < deadline:
             with suppress(StatementError):  # the table may not have arrived yet
-                own, copy = (
+                original, copy = (
                     read.result(each.admin.run(read.sql(table))) for each in (self.primary, self.replica)
                 )
-                if own == copy:
+                if original == copy:
                     return True
             time.sleep(0.001)
         return False

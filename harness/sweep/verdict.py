@@ -62,19 +62,19 @@ def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict
         violated = f"{name} broke a property, but no single step was shown to cause it."
         if any(not violation["has_faults"] for violation in violations):
             violated = f"{name} broke a property under the workload's plain load, without any fault."
-    own = [*steps.doubts, *_doubts(sweep, counts, {violation["kind"] for violation in violations})]
+    sweep_doubts = [*steps.doubts, *_doubts(sweep, counts, {violation["kind"] for violation in violations})]
     summary = conclude(
         _tally(name, experiments, violations, interrupted=progress.interrupted),
         passed=f"No violation in {counted(len(experiments), 'trial')}: {steps.extent(experiments)}",
         violated=violated,
         bugs=space.fixed.bugs,
-        leading=map(Doubt, own),
+        leading=map(Doubt, sweep_doubts),
         unit="trial",
     )
     used, messages = {experiment.fault for experiment in experiments}, _messages(sweep)
     remarks = [
         *steps.caveats(experiments),
-        *(doubt for doubt in own if doubt != summary.reason),
+        *(doubt for doubt in sweep_doubts if doubt != summary.reason),
         *steps.remarks,
     ]
     return {
@@ -99,9 +99,9 @@ def tiers_of(sweep: Sweep) -> list[dict[str, Any]]:
     """Return each tier that has trials, with how many of them have a result."""
     tiers = []
     for number, name in enumerate(sweep.steps.tiers, start=1):
-        if own := [experiment for experiment in sweep.grid.experiments if experiment.tier == number]:
-            done = sum(experiment.result is not Result.NOT_TRIED for experiment in own)
-            tiers.append({"tier": number, "name": name, "trials": len(own), "done": done})
+        if in_tier := [experiment for experiment in sweep.grid.experiments if experiment.tier == number]:
+            done = sum(experiment.result is not Result.NOT_TRIED for experiment in in_tier)
+            tiers.append({"tier": number, "name": name, "trials": len(in_tier), "done": done})
     return tiers
 
 
@@ -135,9 +135,9 @@ def _messages(sweep: Sweep) -> list[dict[str, Any]]:
             "status": status.value,
             "meaning": MEANINGS[status],
             "is_doubt": status in DOUBTS,
-            "kinds": [to_json(entry) for entry in own],
+            "kinds": [to_json(entry) for entry in same_status],
         }
-        for status, own in groupby(entries, key=lambda entry: entry.status)
+        for status, same_status in groupby(entries, key=lambda entry: entry.status)
     ]
 
 
@@ -206,11 +206,11 @@ def _violation(found: Found, experiment: Experiment | None) -> dict[str, Any]:
     cause = None
     if experiment is not None:
         cause = {name: getattr(experiment, name) for name in ("group", "step", "fault", "rival", "was_alone")}
-    told = {
+    described = {
         name: getattr(found, name)
         for name in ("kind", "finding", "summary", "run", "found_after", "has_faults")
     }
-    return {**told, "cause": cause}
+    return {**described, "cause": cause}
 
 
 def _rows(experiments: Sequence[Experiment]) -> list[dict[str, Any]]:
@@ -218,7 +218,11 @@ def _rows(experiments: Sequence[Experiment]) -> list[dict[str, Any]]:
     for experiment in experiments:
         cells[experiment.group][experiment.step].setdefault(experiment.fault, []).append(experiment)
     return [
-        {"group": group, "step": step, "cells": {fault: _cell(own) for fault, own in row.items()}}
+        {
+            "group": group,
+            "step": step,
+            "cells": {fault: _cell(cell_entries) for fault, cell_entries in row.items()},
+        }
         for group, rows in cells.items()
         for step, row in rows.items()
     ]

@@ -349,10 +349,10 @@ def _covered(
     system: str, counts: Mapping[tuple[str, ...], int], unstored: Mapping[tuple[str, str], int]
 ) -> dict[str, Any]:
     """Return the faults that a system had, by the moment at which they struck, and those it never had."""
-    own = {key[1:]: count for key, count in counts.items() if key[0] == system}
-    moments = sorted({moment for _, moment, _ in own}, key=lambda each: (each != PLANNED, each))
+    system_counts = {key[1:]: count for key, count in counts.items() if key[0] == system}
+    moments = sorted({moment for _, moment, _ in system_counts}, key=lambda each: (each != PLANNED, each))
     lines = {fault: runs for (name, fault), runs in unstored.items() if name == system and fault}
-    seen = {fault for fault, _, _ in own} | lines.keys()
+    seen = {fault for fault, _, _ in system_counts} | lines.keys()
     promised = registry.find("systems", system).value.tolerates if system in registry.names("systems") else ()
     return {
         "name": system,
@@ -360,7 +360,7 @@ def _covered(
         "moments": moments,
         "unstored": lines,
         "rows": [
-            {"fault": fault, "cells": [_cell(system, fault, moment, own) for moment in moments]}
+            {"fault": fault, "cells": [_cell(system, fault, moment, system_counts) for moment in moments]}
             for fault in sorted(seen)
         ],
     }

@@ -87,14 +87,14 @@ class _UntilConverged(Wrapper):
         return replace(self, inner=self.again, results=frozenset(), last_round=None).op(context)
 
     def update(self, context: Context, event: Event) -> Generator:
-        own = replace(self, inner=self.inner.update(context, event))
+        updated = replace(self, inner=self.inner.update(context, event))
         if not isinstance(event, Completion) or event.type != "ok":
-            return own
+            return updated
         if not event.invocation.f.endswith("read"):
-            return replace(own, added=self.added | {repr(event.invocation.value)})
+            return replace(updated, added=self.added | {repr(event.invocation.value)})
         began, elements = event.invocation.time, event.value if isinstance(event.value, list) else ()
         return replace(
-            own,
+            updated,
             results=self.results | {frozenset(map(repr, elements))},
             first_read=began if self.first_read is None else self.first_read,
             last_round=began if self.last_round is None else self.last_round,

@@ -103,7 +103,7 @@ class Ends:
 
         Porcupine's users let such a call return after all others have begun.
         """
-        if self._outcomes.of(row.number, row.function)[0] in ("info", "error"):
+        if self._outcomes.decisive(row.number, row.function)[0] in ("info", "error"):
             return True
         has_observed = row.is_read and row.fields.get("result") not in ZERO_VALUES
         return end > self._last_start and not has_observed and len(self._rows) >= MIN_RECORDS
@@ -121,7 +121,7 @@ class Ends:
 
     def _without_end(self, row: Row) -> str | None:
         """Return the doubt about an operation without an end. What it observed is never dropped."""
-        meaning, _, word = self._outcomes.of(row.number, row.function)
+        meaning, _, word = self._outcomes.decisive(row.number, row.function)
         end, found = self._ends[row.number], row.fields.get("result") if row.is_read else None
         if meaning not in ("ok", "absent", "mismatch"):
             return ""
@@ -141,7 +141,7 @@ class Ends:
         return f"with the end {show(self._told(row, 'end'))}"
 
     def _is_status(self, row: Row) -> bool:
-        path = self._outcomes.of(row.number, row.function)[1]
+        path = self._outcomes.decisive(row.number, row.function)[1]
         return self._reading.role(path, row.function) != "error"
 
     def _told(self, row: Row, role: str) -> Any:

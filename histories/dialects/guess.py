@@ -65,11 +65,13 @@ class Guess:
         self.notes: set[str] = set()
         """The further fields of a native log, to which no guess gives a role."""
         self._settled: dict[tuple[str, str], list[str]] = {}
-        self.mapped = {own: self._resolved(own, theirs) for own, theirs in names.fields.items()}
+        self.mapped = {
+            mapped_role: self._resolved(mapped_role, theirs) for mapped_role, theirs in names.fields.items()
+        }
         """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
         self._of_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
-        for own, paths in self.mapped.items():
-            if (role := ROLES_OF_OPTIONS.get(own)) and role != "outcome":
+        for mapped_role, paths in self.mapped.items():
+            if (role := ROLES_OF_OPTIONS.get(mapped_role)) and role != "outcome":
                 for path in self.reading.fields(role):
                     self.reading.roles[path] = {ANY: "none"}
             for path in paths:
@@ -122,12 +124,12 @@ class Guess:
         In `Input.Key = "key"`, Key is a field and no function.
         """
         roles = self.reading.roles
-        for path, own in list(roles.items()):
-            for name in [name for name in own if f"{path}.{name}" in self.table.paths]:
-                roles[f"{path}.{name}"] = {ANY: own.pop(name)}
-            if not own:
+        for path, assigned_role in list(roles.items()):
+            for name in [name for name in assigned_role if f"{path}.{name}" in self.table.paths]:
+                roles[f"{path}.{name}"] = {ANY: assigned_role.pop(name)}
+            if not assigned_role:
                 del roles[path]
-            elif path not in self.table.paths and (needed := NEEDED.intersection(own.values())):
+            elif path not in self.table.paths and (needed := NEEDED.intersection(assigned_role.values())):
                 message = f"the reading has {path} as the {min(needed)}, but the fields are {self.listed}"
                 raise HistoryError(self.table.records[0].source, None, message)
         # A table by function may use the log's word for one that is renamed.
@@ -138,13 +140,13 @@ class Guess:
                 by_function.setdefault(renamed[word], by_function.pop(word))
         return deepcopy(self.reading)
 
-    def _resolved(self, own: str, theirs: str) -> list[str]:
+    def _resolved(self, role: str, theirs: str) -> list[str]:
         paths = []
         for name in [theirs] if self.table.called(theirs) else filter(None, theirs.split("+")):
-            avoided = "request" if own in OF_ANSWERS else "answer"
+            avoided = "request" if role in OF_ANSWERS else "answer"
             found = sorted(self.table.called(name), key=lambda path: vocabulary.side(path) == avoided)
-            if not found and own not in OPTIONAL:
-                message = f"there is no field {name} to use as the {own}; the fields are {self.listed}"
+            if not found and role not in OPTIONAL:
+                message = f"there is no field {name} to use as the {role}; the fields are {self.listed}"
                 raise HistoryError(self.table.records[0].source, None, f"{message}. {HOW_TO_CONVERT}")
             paths += found[:1]
         return paths
@@ -292,8 +294,10 @@ class Guess:
         words = dict.fromkeys([word, word.partition(":")[0], *[ANY] * (not vocabulary.is_no_error(word))])
         if word in ("true", "false"):  # the log may spell it as Python or a spreadsheet does
             words = dict.fromkeys([word, word.title(), word.upper(), *words])
-        own = [f"{name}:{each}" for each in words for name in (path, vocabulary.last_name(path))]
-        for spelling in (*(f"{function}:{each}" for each in own), *own, *words) if self.names.words else ():
+        spellings = [f"{name}:{each}" for each in words for name in (path, vocabulary.last_name(path))]
+        for spelling in (
+            (*(f"{function}:{each}" for each in spellings), *spellings, *words) if self.names.words else ()
+        ):
             if (meaning := self.names.words.get(spelling)) in MEANINGS:
                 return meaning
         is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"

@@ -122,33 +122,33 @@ def _guess_comparison(guess: Guess, function: str, calls: Sequence[GuessedCall])
         for each in guess.asked(path, calls)
     ):
         return
-    own = [
+    candidates = [
         path
         for path in guess.of_requests(guess.free(None, function))
         if not guess.table.holds_only_objects(path)
     ]
-    own = [path for path in own if not all(each is None for each in guess.asked(path, calls))]
+    candidates = [path for path in candidates if not all(each is None for each in guess.asked(path, calls))]
     if not guess.reading.fields("expected", function):
-        named = [path for path in sorted(own, key=EXPECTED.rank) if EXPECTED.fits(path)]
+        named = [path for path in sorted(candidates, key=EXPECTED.rank) if EXPECTED.fits(path)]
         is_other = (vocabulary.VERSION, vocabulary.FLAGS["applied"])
         named = [
             path for path in named if not any(hint.parts & set(vocabulary.parts(path)) for hint in is_other)
         ]
-        guess.assign(named[:1] or _expected_by_data(guess, own, calls), "expected", function)
+        guess.assign(named[:1] or _expected_by_data(guess, candidates, calls), "expected", function)
     if guess.reading.fields("expected", function) and not has_role(guess, "argument", function):
-        own = [path for path in own if guess.is_free(path, function)]
+        candidates = [path for path in candidates if guess.is_free(path, function)]
         values = [
             path for path in value_fields(guess, function) if not all(map(is_empty, guess.asked(path, calls)))
         ]
-        guess.assign((list(filter(NEW.fits, own)) or values)[:1], "argument", function)
+        guess.assign((list(filter(NEW.fits, candidates)) or values)[:1], "argument", function)
 
 
 def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[GuessedCall]) -> list[str]:
     """Return the field that only a cas uses, and that holds what other calls wrote."""
     others = guess.of_kind("write", "read", "delete")
-    own = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
+    exclusive = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
     written = {token(each) for path in guess.free() for each in guess.asked(path, guess.of_kind("write"))}
-    counts = {path: len(tokens(guess.asked(path, calls)) & written) for path in own}
+    counts = {path: len(tokens(guess.asked(path, calls)) & written) for path in exclusive}
     ranked = sorted(counts.values(), reverse=True)
     return [max(counts, key=counts.__getitem__)] if ranked and ranked[0] > [*ranked, 0][1] else []
 
@@ -164,8 +164,8 @@ def match_writes_with_reads(guess: Guess) -> None:
         if vocabulary.kind_of(function) == "cas" and not has_role(guess, "argument", function):
             given = [path for path in may_be_arguments(guess, function) if tokens(guess.asked(path, calls))]
             shared = [path for path in given if writes and guess.reading.role(path, writes[0].function)]
-            own = [path for path in given if not tokens(guess.asked(path, [*reads, *writes]))]
-            guess.assign(shared[:1] or (own if len(own) == 1 else []), "argument", function)
+            exclusive = [path for path in given if not tokens(guess.asked(path, [*reads, *writes]))]
+            guess.assign(shared[:1] or (exclusive if len(exclusive) == 1 else []), "argument", function)
 
 
 def may_be_arguments(guess: Guess, function: str) -> list[str]:

@@ -218,7 +218,9 @@ def _name_what_is_missing(guess: Guess) -> None:
     needed = {"f": ("function", "the operation's name")}
     if not is_whole and not guess.problems:
         needed = {"process": ("client", "the client"), "type": ("event", "the event type"), **needed}
-    missing = {own: words for own, (role, words) in needed.items() if not reading.fields(role)}
+    missing = {
+        missing_role: words for missing_role, (role, words) in needed.items() if not reading.fields(role)
+    }
     if "process" in guess.table.paths and "value" in guess.table.paths and guess.has_events:
         missing.pop("f", None)  # Elle's transactions have none
     for path in reading.fields("event") if not missing else ():
@@ -232,11 +234,11 @@ def _name_what_is_missing(guess: Guess) -> None:
                 (0, f"no {path} is known to begin an operation: say which does, as in --rename {example}")
             )
     if missing:
-        told = " or ".join(f"{words} ({own})" for own, words in missing.items())
-        option = ",".join(f"{own}=FIELD" for own in missing)
+        wanted = " or ".join(f"{words} ({missing_role})" for missing_role, words in missing.items())
+        option = ",".join(f"{missing_role}=FIELD" for missing_role in missing)
         if "type" in missing:
             option += ", or --map start=FIELD,end=FIELD if an entry is a whole operation"
-        guess.problems.append((0, f"no field was recognised as {told}: use --map {option}"))
+        guess.problems.append((0, f"no field was recognised as {wanted}: use --map {option}"))
 
 
 def _find_calls(guess: Guess) -> None:

@@ -78,7 +78,7 @@ def _unused(guess: Guess) -> list[str]:
 def _reports(guess: Guess, path: str) -> bool:
     """Return whether a field lies in the object that some function answers with."""
     calls = (calls for function, calls in guess.calls.items() if guess.is_free(path, function))
-    return any(each is not None for own in calls for each in guess.answered(path, own))
+    return any(each is not None for function_calls in calls for each in guess.answered(path, function_calls))
 
 
 def _flags(guess: Guess) -> dict[str, str]:
@@ -88,8 +88,8 @@ def _flags(guess: Guess) -> dict[str, str]:
         kind = next((kind for kind, hint in FLAGS.items() if hint.fits(path)), None)
         if kind and _is_flag(guess, path) and not (guess.has_events and _is_only_asked(guess, path)):
             found[path] = kind
-    for own in ("unknown", "found", "applied"):
-        found |= dict.fromkeys(guess.mapped.get(own, ()), own)
+    for flag_role in ("unknown", "found", "applied"):
+        found |= dict.fromkeys(guess.mapped.get(flag_role, ()), flag_role)
     stated = [path for path in guess.mapped.get("type", ()) if not guess.has_events and _is_flag(guess, path)]
     return found | dict.fromkeys(stated, "success")
 
@@ -377,7 +377,10 @@ def _question(
         if may_be_ok:
             yield f"operations {having} succeeded", "ok"
 
-    others = (Alternative(said, Choice(words=((spelling, meaning),))) for said, meaning in alternatives())
+    others = (
+        Alternative(description, Choice(words=((spelling, meaning),)))
+        for description, meaning in alternatives()
+    )
     return Question(path, Choice(words=((spelling, "info"),)), tuple(others))
 
 
@@ -415,8 +418,8 @@ def _distrust(guess: Guess, path: str) -> None:
         name = guess.table.short_name(path)
         for word, function in suspects.items():
             spelling = f"{function}:{name}:{word}"
-            said = f"a {function} with {name} {word} returned the value that it shows"
-            alternative = Alternative(said, Choice(words=((spelling, "ok"),)))
+            description = f"a {function} with {name} {word} returned the value that it shows"
+            alternative = Alternative(description, Choice(words=((spelling, "ok"),)))
             guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
 
 

@@ -69,7 +69,9 @@ def _is_result(guess: Guess, path: str, function: str) -> bool:
     if kind in ("write", "cas") and all(each in ("", 0) and each is not False for each in values):
         return False
     arguments = (
-        each for own in guess.reading.fields("argument", function) for each in guess.asked(own, calls)
+        each
+        for argument in guess.reading.fields("argument", function)
+        for each in guess.asked(argument, calls)
     )
     is_report = kind in (*WRITES, "lock") and all(type(each) is dict for each in values)
     return bool(values) and not (
@@ -121,20 +123,22 @@ def _result_of_reads(
             echoes and writes_have(guess, path) and is_written(path) and not _holds_flags(guess, path, calls)
         )
 
-    own = [path for path in free if path not in named and is_own(path)]
+    candidates = [path for path in free if path not in named and is_own(path)]
     if "transfer" in guess.calls:  # the balances are one value
-        own = [path for path in own if path.rpartition(".")[0] not in own]
+        candidates = [path for path in candidates if path.rpartition(".")[0] not in candidates]
     else:
-        own = [path for path in own if not guess.table.holds_only_objects(path) or RESULT.fits(path)]
+        candidates = [
+            path for path in candidates if not guess.table.holds_only_objects(path) or RESULT.fits(path)
+        ]
     chosen = (
         guess.first(named, is_written)
-        or sorted(filter(is_written, own), key=lambda path: -len(values(path) & written))[:1]
+        or sorted(filter(is_written, candidates), key=lambda path: -len(values(path) & written))[:1]
         or guess.first(named, values)
-        or guess.first(own, RESULT.fits)
+        or guess.first(candidates, RESULT.fits)
         or guess.first(free, is_state)
         or (
-            own
-            if len(own) == 1 and not any(VALUE.exactly(each) or RESULT.exactly(each) for each in named)
+            candidates
+            if len(candidates) == 1 and not any(VALUE.exactly(each) or RESULT.exactly(each) for each in named)
             else []
         )
         or guess.first(named, lambda path: not tokens(guess.answered(path, calls)))

@@ -57,12 +57,12 @@ def _name_codes(guess: Guess) -> None:
         for code, function in named.items():
             calls = [call._replace(function=function) for call in guess.calls.pop(code)]
             guess.calls.setdefault(function, []).extend(calls)
-        told = ", ".join(f"{code} as {function}" for code, function in sorted(named.items()))
-        guess.remarks.append(f"functions were named by their arguments and results: {told}")
+        meanings = ", ".join(f"{code} as {function}" for code, function in sorted(named.items()))
+        guess.remarks.append(f"functions were named by their arguments and results: {meanings}")
         return
     example = ",".join(f"{code}={named.get(code, 'NAME')}" for code in sorted(codes))
-    said = f"the operation's name is the number {codes[0]}: name the numbers, as in --rename {example}"
-    guess.problems.append((guess.calls[codes[0]][0].request, said))
+    problem = f"the operation's name is the number {codes[0]}: name the numbers, as in --rename {example}"
+    guess.problems.append((guess.calls[codes[0]][0].request, problem))
 
 
 def _codes_by_data(guess: Guess, codes: Sequence[str]) -> dict[str, str]:
@@ -127,15 +127,17 @@ def _name_what_is_missing(guess: Guess) -> None:
         kind, named = vocabulary.kind_of(function), value_fields(guess, function)
         needs_value = kind in ("write", "insert", "cas") or (kind == "add" and _reads_lists(guess))
         if needs_value and not guess.reading.fields("argument", function) and not named:
-            said = "no field was recognised as the value: use --map value=FIELD"
+            problem = "no field was recognised as the value: use --map value=FIELD"
         elif kind == "cas" and function != PUT_IF_ABSENT and _lacks_expected(guess, function):
-            said = f"no field was recognised as the value that a {function} expects: use --map expected=FIELD"
+            problem = (
+                f"no field was recognised as the value that a {function} expects: use --map expected=FIELD"
+            )
         elif kind == "read" and not guess.reading.fields("result", function) and guess.of_kind(*WRITES):
-            said = "no field was recognised as the result of a read: use --map result=FIELD"
-            said = said if _has_unread_answers(guess, calls) else ""
+            problem = "no field was recognised as the result of a read: use --map result=FIELD"
+            problem = problem if _has_unread_answers(guess, calls) else ""
         else:
             continue
-        guess.problems += [(calls[0].request, said)] if said else []
+        guess.problems += [(calls[0].request, problem)] if problem else []
 
 
 def _reads_lists(guess: Guess) -> bool:

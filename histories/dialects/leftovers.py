@@ -138,7 +138,7 @@ class _Leftovers:
             function: [
                 call
                 for call in calls
-                if call.end < inf and self._outcomes.of(call.answer, function)[0] in ANSWERED
+                if call.end < inf and self._outcomes.decisive(call.answer, function)[0] in ANSWERED
             ]
             for function, calls in guess.calls.items()
         }
@@ -177,7 +177,10 @@ class _Leftovers:
             vocabulary.is_harmless(path) or f"{path}.path" in self._reading.roles
         ):  # the rest of a URL is its host
             return True
-        words, calls = self._table.words(path), [call for own in self._guess.calls.values() for call in own]
+        words, calls = (
+            self._table.words(path),
+            [call for function_calls in self._guess.calls.values() for call in function_calls],
+        )
         used = {
             words[number] for call in calls for number in (call.request, call.answer) if number is not None
         }
@@ -244,10 +247,14 @@ class _Leftovers:
         others = [each for role in roles for each in self._reading.fields(role, function)]
         others += filter(vocabulary.is_serial_number, self._table.paths if guess.has_events else ())
         originals = [side for other in others if other != path for side in self._sides(other, calls)]
-        own = [side for side in self._sides(path, calls) if any(side)]
-        is_flag = {word for side in own for word in side} <= {"", *NO, *YES}
+        filled_sides = [side for side in self._sides(path, calls) if any(side)]
+        is_flag = {word for side in filled_sides for word in side} <= {"", *NO, *YES}
         is_shared = bool(self._reading.roles.get(path))
-        return bool(own) and (is_shared or not is_flag) and all(side in originals for side in own)
+        return (
+            bool(filled_sides)
+            and (is_shared or not is_flag)
+            and all(side in originals for side in filled_sides)
+        )
 
     def _sides(self, path: str, calls: Sequence[GuessedCall]) -> tuple[list[str], list[str]]:
         """Return the words of a field in the requests of some calls, and in their answers."""
@@ -274,7 +281,7 @@ class _Leftovers:
 
     def _says_no_more(self, path: str, call: GuessedCall) -> bool:
         """Return whether a field can't change an outcome: the call timed out, or it says why that failed."""
-        meaning, _, word = self._outcomes.of(call.answer, call.function)
+        meaning, _, word = self._outcomes.decisive(call.answer, call.function)
         if meaning == "fail" and call.answer is not None:
             is_reason = vocabulary.MESSAGE.fits(path)
             is_reason = is_reason and not vocabulary.LOST_ANSWER.search(self._table.words(path)[call.answer])
@@ -293,7 +300,7 @@ class _Leftovers:
         successes = {
             words[call.answer]
             for call in self._answered[function]
-            if call.answer is not None and self._outcomes.of(call.answer, function)[0] == "ok"
+            if call.answer is not None and self._outcomes.decisive(call.answer, function)[0] == "ok"
         }
         unstated = {word for word in successes if word and not guess.stated_meaning(path, word, function)}
         if role == "result":  # `translation.py` drops what a cas found; other results reach the model
@@ -342,11 +349,14 @@ class _Leftovers:
         guess, errors = self._guess, set[tuple[str, str]]()
         for function, calls in guess.calls.items():
             answers = {call.answer for call in calls if vocabulary.kind_of(function) != "read"}
-            said = {self._outcomes.said(number, function) for number in answers if number is not None}
-            errors.update(filter(None, (self._possible_refusal(each, function) for each in said)))
+            outcomes = {self._outcomes.by_field(number, function) for number in answers if number is not None}
+            errors.update(filter(None, (self._possible_refusal(each, function) for each in outcomes)))
         asked = {spelling for each in guess.questions for spelling, _ in each.assumed.words}
         for path in dict.fromkeys(path for path, _ in sorted(errors)):
-            name, words = self._table.short_name(path), sorted(word for own, word in errors if own == path)
+            name, words = (
+                self._table.short_name(path),
+                sorted(word for error_path, word in errors if error_path == path),
+            )
             if len(words) > MAX_NAMED_ERRORS:
                 words = sorted({word.partition(":")[0] for word in words})
             for word in words if len(words) <= MAX_NAMED_ERRORS else [ANY]:
@@ -359,14 +369,14 @@ class _Leftovers:
                     yield Question(path, unknown, (answer,))
 
     def _possible_refusal(
-        self, said: Sequence[tuple[str, str, str]], function: str
+        self, outcome_words: Sequence[tuple[str, str, str]], function: str
     ) -> tuple[str, str] | None:
         """Return the field and the word of an error, unless an answer was lost or the user has explained it.
 
         A bare flag such as Go's `"ok": false` stays a timeout: that is how Porcupine's users log one.
         """
-        errors = [(path, word) for meaning, path, word in said if meaning == "error"]
-        if any(meaning in ("info", "fail") for meaning, _, _ in said) or any(
+        errors = [(path, word) for meaning, path, word in outcome_words if meaning == "error"]
+        if any(meaning in ("info", "fail") for meaning, _, _ in outcome_words) or any(
             vocabulary.LOST_ANSWER.search(word) or self._guess.stated_meaning(path, word, function)
             for path, word in errors
         ):

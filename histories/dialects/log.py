@@ -141,13 +141,17 @@ class Log:
         guess = self._guess
         if guess.problems:
             record = self.table.records[min(number for number, _ in guess.problems)]
-            said = "; ".join(dict.fromkeys(words for _, words in guess.problems))
+            problems = "; ".join(dict.fromkeys(words for _, words in guess.problems))
             more = "--show-reading prints what was understood" if guess.calls else EXAMPLE_ENTRY
             # Many other files, such as a package manifest, have a field with one of our names.
-            told = sum(bool(guess.reading.fields(role)) for role in ("client", "function", "start", "event"))
-            kind = HistoryError if told > 1 else NoHistoryError
+            recognised = sum(
+                bool(guess.reading.fields(role)) for role in ("client", "function", "start", "event")
+            )
+            kind = HistoryError if recognised > 1 else NoHistoryError
             raise kind(
-                record.source, record.line, f"{said}. The fields are {guess.listed}. {more}. {HOW_TO_CONVERT}"
+                record.source,
+                record.line,
+                f"{problems}. The fields are {guess.listed}. {more}. {HOW_TO_CONVERT}",
             )
 
 
@@ -173,7 +177,7 @@ def table_of(history: History) -> Table:
     lines = history.lines
     return Table(
         [
-            LogRecord.of(history.source, at + 1 if lines is None else lines[at], entries[at])
+            LogRecord.from_entry(history.source, at + 1 if lines is None else lines[at], entries[at])
             for at in sorted(entries)
         ]
     )

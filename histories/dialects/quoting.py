@@ -37,10 +37,10 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
         index = bisect_left(history.invoke, position)
         process = history.process[index]
         # Other interpretations reorder operations, but not those of one process.
-        own = log.records_by_process.get(process, [])
-        if len(own) == history.process.count(process):
+        process_records = log.records_by_process.get(process, [])
+        if len(process_records) == history.process.count(process):
             found[position] = [
-                log.table.records[each] for each in own[history.process[:index].count(process)]
+                log.table.records[each] for each in process_records[history.process[:index].count(process)]
             ]
     places = Counter((record.source, record.line) for record in log.table.records)
     texts, headers = dict[tuple[str, int], str](), dict[str, list[str]]()
@@ -97,5 +97,5 @@ def as_json(record: LogRecord) -> str:
     """Return a record without the columns that repeat the parts of its objects and lists."""
     fields = record.fields
     whole = {name for name, value in fields.items() if isinstance(value, dict | list)}
-    own = {name: value for name, value in fields.items() if name.rpartition(".")[0] not in whole}
-    return json.dumps(own, ensure_ascii=False, default=str)
+    outermost = {name: value for name, value in fields.items() if name.rpartition(".")[0] not in whole}
+    return json.dumps(outermost, ensure_ascii=False, default=str)

@@ -79,7 +79,7 @@ class Reading:
     def fields(self, role: str, function: str = ANY) -> list[str]:
         """Return the fields that have a role for a function."""
         roles = ((path, self.role(path, function) or "") for path in self.roles)
-        return [path for path, own in roles if role == own or role in PARTS.get(own, ())]
+        return [path for path, assigned in roles if role == assigned or role in PARTS.get(assigned, ())]
 
     def meaning(self, path: str, word: str, function: str = ANY) -> str | None:
         """Return what a word in a field says about an operation, or None if the reading doesn't tell."""

@@ -172,7 +172,7 @@ def _fields(log: Log) -> Iterator[str]:
         ):
             continue
         having = log.functions_with(path)
-        own = {function: reading.role(path, function) or "none" for function in having}
+        role_by_function = {function: reading.role(path, function) or "none" for function in having}
         doubts = [
             each.words
             for question in log.questions
@@ -181,7 +181,7 @@ def _fields(log: Log) -> Iterator[str]:
         ]
         doubt = printable(doubts[0]) if doubts else "it bears on the verdict"
         comment = f"  # open: perhaps {doubt}; this line says no" if _mark(log, path) else ""
-        value = _value(roles if roles and ANY in roles else own or {ANY: "none"})
+        value = _value(roles if roles and ANY in roles else role_by_function or {ANY: "none"})
         yield f"{_mark(log, path)}{_key(path)} = {value}{comment}"
 
 
@@ -214,9 +214,9 @@ def _outcomes(log: Log) -> Iterator[str]:
         )
         for word, meanings in shown.items():
             having = log.functions_with(path, word)
-            own = meanings if ANY in meanings else {each: meanings.get(each, "ok") for each in having}
+            by_function = meanings if ANY in meanings else {each: meanings.get(each, "ok") for each in having}
             is_result = any(log.reading.role(path, each) in ("result", "value") for each in having)
-            text = _value(meanings if is_result or not own else own, may_merge=not is_result)
+            text = _value(meanings if is_result or not by_function else by_function, may_merge=not is_result)
             yield f"{mark}{_key(word)} = {text}"
 
 

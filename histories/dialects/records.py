@@ -46,7 +46,7 @@ class LogRecord(NamedTuple):
     """The text of the cells that may be strings; see `readers/spellings.py`."""
 
     @classmethod
-    def of(cls, source: str, line: int, entry: Mapping[str, Any]) -> LogRecord:
+    def from_entry(cls, source: str, line: int, entry: Mapping[str, Any]) -> LogRecord:
         fields: dict[str, Any] = {}
         _open(entry, "", fields)
         return cls(source, line, fields, getattr(entry, "spellings", {}))
@@ -188,11 +188,11 @@ class Table:
             self._stamps[path] = column if are_plain else list(map(self._stamp, column))
         return self._stamps[path]
 
-    def _stamp(self, told: Any) -> Any:
+    def _stamp(self, raw_time: Any) -> Any:
         try:
-            stamp = self._times.read(told)
+            stamp = self._times.read(raw_time)
         except ValueError as error:
-            return inf if is_infinite(told) else error
+            return inf if is_infinite(raw_time) else error
         return stamp if type(stamp) in (int, float) else None
 
     def is_opened(self, path: str) -> bool:

@@ -65,7 +65,7 @@ def _suspects(guess: Guess) -> Iterator[tuple[str, str, GuessedCall | None]]:
     for number, function in enumerate(functions_of(table, reading)):
         if number in begun:
             latest[clients[number]] = begun[number]
-        meaning, path, word = outcomes.of(number, function)
+        meaning, path, word = outcomes.decisive(number, function)
         if function == SKIP:
             if keys[number] in used_keys:
                 path = reading.fields("function")[0]

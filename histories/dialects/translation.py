@@ -48,26 +48,26 @@ class Outcomes:
         self._columns = {path: table.words(path) for path in reading.outcomes if path in table.paths}
         self._known: dict[tuple[str, ...], tuple[Said, ...]] = {}
 
-    def of(self, number: int | None, function: str) -> Said:
+    def decisive(self, number: int | None, function: str) -> Said:
         """Return the meaning of a record, and the field and the word that gave it."""
-        return ("info", "", "") if number is None else self.said(number, function)[0]
+        return ("info", "", "") if number is None else self.by_field(number, function)[0]
 
-    def said(self, number: int, function: str) -> tuple[Said, ...]:
+    def by_field(self, number: int, function: str) -> tuple[Said, ...]:
         """Return what each field of a record says, beginning with what holds."""
         words = (function, *(column[number] for column in self._columns.values()))
         if words not in self._known:
-            said = [
+            outcome_words = [
                 (meaning, path, word)
                 for path, word in zip(self._columns, words[1:], strict=True)
                 if self._reading.role(path, function) not in (None, "none")
                 if (meaning := self._reading.meaning(path, word, function))
             ]
-            self._known[words] = tuple(sorted(said, key=_rank)) or (("ok", "", ""),)
+            self._known[words] = tuple(sorted(outcome_words, key=_rank)) or (("ok", "", ""),)
         return self._known[words]
 
 
-def _rank(said: Said) -> tuple[float, bool]:
-    meaning, _, word = said
+def _rank(outcome_word: Said) -> tuple[float, bool]:
+    meaning, _, word = outcome_word
     yields = meaning in ("absent", "mismatch") and word in ZERO_WORDS
     return PRECEDENCE.index("error") + 0.5 if yields else PRECEDENCE.index(meaning), word in ZERO_WORDS
 
@@ -110,8 +110,8 @@ class Translation:
         """Return the nanoseconds of a role's unit; 1 unless all time stamps have one."""
         stamps = [path for each in ("start", "end", "time") for path in self._reading.fields(each)]
         known = [self._reading.units[path] for path in stamps if path in self._reading.units]
-        own = [self._reading.units.get(path) for path in self._reading.fields(role)]
-        return UNITS[(own[0] if own else None) or known[0]] if known else 1
+        field_units = [self._reading.units.get(path) for path in self._reading.fields(role)]
+        return UNITS[(field_units[0] if field_units else None) or known[0]] if known else 1
 
     def entries(self) -> Iterator[Entry]:
         """Yield the native entries. Raises `HistoryError` for a record that doesn't fit the reading."""
@@ -148,9 +148,9 @@ class Translation:
             client = clients[number]
             function = named or invoked.get(word_of(client), "")
             is_bare = names_both and named != SKIP and not vocabulary.kind_of(named)
-            if is_bare and self._outcomes.of(number, named)[0] != "invoke":  # such as "gave_up"
+            if is_bare and self._outcomes.decisive(number, named)[0] != "invoke":  # such as "gave_up"
                 function = invoked.get(word_of(client), named)
-            meaning = self._outcomes.of(number, function)[0]
+            meaning = self._outcomes.decisive(number, function)[0]
             if client == NEMESIS and not self.is_whole and not vocabulary.kind_of(function):
                 rows.append(Row(number, record.line, {"process": NEMESIS}, {}, function, is_answer=False))
             elif SKIP in (function, meaning) or (not named if self.is_whole else events[number] is None):
@@ -178,12 +178,12 @@ class Translation:
         return self._layouts[function]
 
     def _values(self, record: LogRecord, layout: _Layout, meaning: str) -> dict[str, Any]:
-        fields, own, found = record.fields, layout.fields, {}
-        if key := own["key"]:
+        fields, role_fields, found = record.fields, layout.fields, {}
+        if key := role_fields["key"]:
             parts = [fields.get(path) for path in key]
             found["key"] = parts[0] if len(key) == 1 else None if parts.count(None) == len(key) else parts
         if self.is_whole or meaning == "invoke":
-            given = {path: fields[path] for path in own["argument"] if fields.get(path) is not None}
+            given = {path: fields[path] for path in role_fields["argument"] if fields.get(path) is not None}
             is_object = len(given) > 1
             named = (
                 {vocabulary.last_name(path).lower(): value for path, value in given.items()}
@@ -191,25 +191,29 @@ class Translation:
                 else None
             )
             found["value"] = named if is_object else next(iter(given.values()), None)
-            found |= {"expected": fields.get(own["expected"][0])} if own["expected"] else {}
+            found |= {"expected": fields.get(role_fields["expected"][0])} if role_fields["expected"] else {}
         if meaning != "invoke":
-            answers = own["previous"] or own["total"] or own["result"]
+            answers = role_fields["previous"] or role_fields["total"] or role_fields["result"]
             found["result"] = next((fields[path] for path in answers if fields.get(path) is not None), None)
         return found
 
     def _spellings(self, record: LogRecord, function: str) -> dict[str, str]:
-        own, texts = self._layout(function).fields, record.spellings
+        role_fields, texts = self._layout(function).fields, record.spellings
         names = {
             "process": "client",
             "key": "key",
             "value": "argument",
             "expected": "expected",
-            "result": "previous" if own["previous"] else "total" if own["total"] else "result",
+            "result": "previous"
+            if role_fields["previous"]
+            else "total"
+            if role_fields["total"]
+            else "result",
         }
         return {
-            name: texts[own[role][0]]
+            name: texts[role_fields[role][0]]
             for name, role in names.items()
-            if len(own[role]) == 1 and own[role][0] in texts
+            if len(role_fields[role]) == 1 and role_fields[role][0] in texts
         }
 
     def _remark_on_skipped(self, skipped: list[tuple[LogRecord, bool]]) -> str:
@@ -236,7 +240,7 @@ class Translation:
         is_native = reading.fields("client") == ["process"] and reading.fields("event") == ["type"]
         for row in rows:
             record = table.records[row.number]
-            is_invocation = self._outcomes.of(row.number, row.function)[0] == "invoke"
+            is_invocation = self._outcomes.decisive(row.number, row.function)[0] == "invoke"
             roles = ("start", "time", "end") if is_invocation else ("end", "time", "start")
             known = (role for role in roles if type(stamps[role][row.number]) in (int, float))
             role = next(known, None)
@@ -274,19 +278,21 @@ class Translation:
 
     def _begun(self, row: Row) -> tuple[str, Any]:
         """Return the function and the argument of an operation, with its condition."""
-        record, own, value = (
+        record, role_fields, value = (
             self._table.records[row.number],
             self._layout(row.function).fields,
             row.fields.get("value"),
         )
-        if own["version"] and not row.is_read:
-            return VERSIONED_PUT, [record.fields.get(own["version"][0]) or 0, value]
-        is_conditional = any(word_of(record.fields.get(path)) not in ZERO_WORDS for path in own["if-absent"])
+        if role_fields["version"] and not row.is_read:
+            return VERSIONED_PUT, [record.fields.get(role_fields["version"][0]) or 0, value]
+        is_conditional = any(
+            word_of(record.fields.get(path)) not in ZERO_WORDS for path in role_fields["if-absent"]
+        )
         if row.function == PUT_IF_ABSENT or (is_conditional and not row.is_read):
             return "cas", [None, value]
-        if own["expected"] and vocabulary.kind_of(row.function) == "cas":
+        if role_fields["expected"] and vocabulary.kind_of(row.function) == "cas":
             return row.function, [row.fields.get("expected"), value]
-        return "get" if own["version"] else row.function, value
+        return "get" if role_fields["version"] else row.function, value
 
     def _invocation(self, row: Row, time: int | None) -> Entry:
         record, layout = self._table.records[row.number], self._layout(row.function)
@@ -307,7 +313,7 @@ class Translation:
     def _completion(self, row: Row, time: int | None, doubt: str | None = None) -> Entry:
         """Return the completion of a row. With a `doubt` its outcome is unknown, for that reason."""
         record, layout = self._table.records[row.number], self._layout(row.function)
-        meaning, path, word = self._outcomes.of(row.number, row.function)
+        meaning, path, word = self._outcomes.decisive(row.number, row.function)
         is_familiar = bool(word) and vocabulary.NO_ANSWER.search(word) is not None
         is_answered = meaning in ("ok", "absent", "mismatch") or (meaning == "error" and not is_familiar)
         if meaning == "error" and not vocabulary.TIMEOUT.search(word):
@@ -344,8 +350,8 @@ class Translation:
             }
         if versions:
             return _versioned_answer(record.fields.get(versions[0]), result, meaning, is_read=row.is_read)
-        own = self._layout(row.function).fields
-        if own["previous"] or own["total"]:  # `replaced.py` goes on from here
+        role_fields = self._layout(row.function).fields
+        if role_fields["previous"] or role_fields["total"]:  # `replaced.py` goes on from here
             is_refused = meaning == "mismatch" and kind != "cas"
             applied = meaning == "ok" or (meaning == "absent" and kind != "cas")
             return {
@@ -354,13 +360,13 @@ class Translation:
                 "applied": applied,
                 ANSWERS_OF: row.function,
             }
-        is_conditional, compared = kind == "cas" or bool(own["if-absent"]), own["compared"]
+        is_conditional, compared = kind == "cas" or bool(role_fields["if-absent"]), role_fields["compared"]
         if compared and record.fields.get(compared[0]) != self._expected.get(row.fields["process"]):
             return {"type": "ok", "value": None, "applied": False}
         if meaning == "mismatch" or (meaning == "absent" and is_conditional):
             is_native = record.fields.get("applied") is False
             is_refused = not (is_conditional or is_native) and kind in ("write", "insert", "lock", "delete")
-            is_echo = result == row.fields.get("value", result) and not own["expected"]
+            is_echo = result == row.fields.get("value", result) and not role_fields["expected"]
             echo = result if is_echo else None
             return {"type": "fail"} if is_refused else {"type": "ok", "value": echo, "applied": False}
         if (
@@ -414,8 +420,8 @@ def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
             flag = (
                 FLAG_WORDS.get(value.lower()) if type(value) is str and record.spellings is not None else None
             )
-            own = field if field.part != "entry" or part == "entry" else Field("request", field.name)
-            unread[own] = value if flag is None else flag == "true"
+            located = field if field.part != "entry" or part == "entry" else Field("request", field.name)
+            unread[located] = value if flag is None else flag == "true"
     return unread
 
 

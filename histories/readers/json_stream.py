@@ -77,4 +77,4 @@ def _note_outer_fields(source: Source, outline: str) -> None:
         source.notes.append(Doubt("the object around the operations is not valid JSON, and was not read"))
         return
     if members := {name: value for name, value in outer.items() if value != []}:
-        source.notes.append(OuterFields.of(members))
+        source.notes.append(OuterFields.from_members(members))

@@ -52,30 +52,30 @@ class Moments:
         self._hours = set[int]()
         """Hours of times without a date."""
 
-    def read(self, told: Any) -> Any:
+    def read(self, stamp: Any) -> Any:
         """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
-        if isinstance(told, Mapping):
-            parts = {re.split("[_-]", name)[0].lower(): value for name, value in told.items()}
+        if isinstance(stamp, Mapping):
+            parts = {re.split("[_-]", name)[0].lower(): value for name, value in stamp.items()}
             seconds, nanoseconds = parts.get("secs", parts.get("seconds")), parts.get("nanos", 0)
             if not (str(seconds).isdecimal() and str(nanoseconds).isdecimal()):
                 raise ValueError(EXPECTED)
             return int(str(seconds)) * _SECOND + int(nanoseconds)
-        if not isinstance(told, str) or not told:
-            return told
-        if number := _NUMBER.fullmatch(told):
-            return float(told.replace(",", ".")) if number[1] else whole_number(told)
-        if go := _GO.fullmatch(told):
-            told = go[1] + go[2]
+        if not isinstance(stamp, str) or not stamp:
+            return stamp
+        if number := _NUMBER.fullmatch(stamp):
+            return float(stamp.replace(",", ".")) if number[1] else whole_number(stamp)
+        if go := _GO.fullmatch(stamp):
+            stamp = go[1] + go[2]
         try:
-            return _nanoseconds(datetime.fromisoformat(told), told)
+            return _nanoseconds(datetime.fromisoformat(stamp), stamp)
         except ValueError:
-            return self._otherwise(told.strip())
+            return self._otherwise(stamp.strip())
 
-    def _otherwise(self, told: str) -> int:
-        passed = _PASSED.findall(told)
-        if passed and "".join(map("".join, passed)) == told:
+    def _otherwise(self, stamp: str) -> int:
+        passed = _PASSED.findall(stamp)
+        if passed and "".join(map("".join, passed)) == stamp:
             return round(sum(float(count) * _UNITS[unit] for count, unit in passed))
-        found = _OTHER.fullmatch(_with_numbered_month(told))
+        found = _OTHER.fullmatch(_with_numbered_month(stamp))
         if found is None:
             raise ValueError(EXPECTED)
         hour = int(found["hour"])
@@ -117,16 +117,16 @@ class Moments:
         return bool(self._month_first)
 
 
-def _with_numbered_month(told: str) -> str:
+def _with_numbered_month(stamp: str) -> str:
     """Rewrite a time stamp with a month name as 2024-01-31 plus the time. Others pass through."""
-    clock = _CLOCK.search(re.sub(r"(?<=/\d{4}):", " ", told))  # web servers write 31/Jan/2024:23:59:58
-    rest = (told if clock is None else f"{told[: clock.start()]} {told[clock.end() :]}").lower()
+    clock = _CLOCK.search(re.sub(r"(?<=/\d{4}):", " ", stamp))  # web servers write 31/Jan/2024:23:59:58
+    rest = (stamp if clock is None else f"{stamp[: clock.start()]} {stamp[clock.end() :]}").lower()
     month = _MONTH.search(rest)
     if clock is None or month is None:
-        return told
+        return stamp
     numbers = _FILLERS.sub(" ", rest.replace(month[0], " ", 1)).split()
     if len(numbers) != 2 or not all(map(str.isdecimal, numbers)):
-        return told
+        return stamp
     year, day = numbers if len(numbers[0]) == 4 else reversed(numbers)
     return f"{'20' * (len(year) == 2)}{year}-{_MONTHS.index(month[1]) + 1}-{day} {clock[0]}"
 

@@ -32,10 +32,10 @@ class Names(NamedTuple):
         """Return whether they may change how a file in the native format is read."""
         return bool(self.fields or self.words or self.reading)
 
-    def word(self, told: Any) -> Any:
+    def word(self, spelling: Any) -> Any:
         """Apply the caller's renaming to a function or type."""
-        text = told if isinstance(told, str) else show(told)
-        return self.words.get(text, told)
+        text = spelling if isinstance(spelling, str) else show(spelling)
+        return self.words.get(text, spelling)
 
     def settles(self, choice: Choice) -> bool:
         """Return whether all options of a choice are among these, or one would replace a mapped field."""
@@ -55,13 +55,13 @@ class Names(NamedTuple):
 def joined(pairs: Collection[tuple[str, str]]) -> dict[str, str]:
     """Return the pairs of `--map` by our name. A key or a flag that is named twice has both fields."""
     fields: dict[str, str] = {}
-    for own, theirs in pairs:
+    for role, theirs in pairs:
         earlier = (
-            fields[own].split("+")
-            if own in ("key", "applied", "found", "outcome", "previous") and fields.get(own)
+            fields[role].split("+")
+            if role in ("key", "applied", "found", "outcome", "previous") and fields.get(role)
             else []
         )
-        fields[own] = "+".join(dict.fromkeys([*earlier, *theirs.split("+")]))
+        fields[role] = "+".join(dict.fromkeys([*earlier, *theirs.split("+")]))
     return fields
 
 

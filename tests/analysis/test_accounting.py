@@ -90,8 +90,8 @@ def test_convert_and_report_ask_what_check_asks(refusal, answer, tmp_path, capsy
 def test_convert_names_what_it_leaves_out(tmp_path, capsys):
     log = saved(tmp_path, [{"initial": {"a": 7}, "operations": rows(*pairs(1), key="a", host="n1")}])
     assert main(["convert", log, str(tmp_path / "out.jsonl")]) == 0
-    said = capsys.readouterr().out
-    assert ("left out: host" in said, "--initial a=7" in said) == (True, True)
+    printed = capsys.readouterr().out
+    assert ("left out: host" in printed, "--initial a=7" in printed) == (True, True)
 
 
 def test_a_certificate_names_the_reading_that_it_rests_on():
@@ -153,9 +153,9 @@ def test_a_read_of_the_initial_value_is_not_blamed():
 )
 def test_a_pass_quotes_the_violation_that_an_option_removed(lines, option, line, tmp_path, capsys):
     assert main(["check", saved(tmp_path, lines), *option.split(), "--rename", "unused=fail"]) == 0
-    said = " ".join(capsys.readouterr().out.split())
-    assert f"This pass rests on {option}, which" in said
-    assert f"line {line}: {json.dumps(lines[line - 1])}" in said
+    printed = " ".join(capsys.readouterr().out.split())
+    assert f"This pass rests on {option}, which" in printed
+    assert f"line {line}: {json.dumps(lines[line - 1])}" in printed
 
 
 def test_an_option_that_removes_no_violation_gets_no_remark():

@@ -71,9 +71,9 @@ def test_the_search_finds_the_lost_write_and_its_runs_repeat():
 @pytest.mark.slow
 @pytest.mark.cluster
 def test_the_write_is_lost_over_the_librarys_own_transport(python):
-    said = python(EXAMPLES / "pysyncobj_over_tcp.py").stdout
-    assert said == "the write was acknowledged: True\nnodes that have it: 0\n"
-    assert said in (DOCS / "bugs" / "pysyncobj.md").read_text()
+    printed = python(EXAMPLES / "pysyncobj_over_tcp.py").stdout
+    assert printed == "the write was acknowledged: True\nnodes that have it: 0\n"
+    assert printed in (DOCS / "bugs" / "pysyncobj.md").read_text()
 
 
 @pytest.mark.nightly

@@ -26,12 +26,12 @@ TWO_LEADERS = {
 
 def crash(line, functions, error="KeyError"):
     """A node's log ends with a traceback, outermost call first."""
-    own = [f'File "/home/me/system.py", line {line}, in {name}' for name in functions]
+    system_frames = [f'File "/home/me/system.py", line {line}, in {name}' for name in functions]
     ours = 'File "/x/splitbrain/systems/node.py", line 3, in step'
     return {
         "kind": "CRASH",
         "summary": "it crashed",
-        "evidence": {"status": f"raised {error}: 'k7'", "log": "\n".join([ours, *own])},
+        "evidence": {"status": f"raised {error}: 'k7'", "log": "\n".join([ours, *system_frames])},
     }
 
 
@@ -43,20 +43,20 @@ def lost(found, *appended):
 
 
 def test_names_values_and_the_functions_of_a_workload_make_no_difference():
-    other = deepcopy(STALE_READ)
-    for each in other["evidence"]["operations"]:
+    variant = deepcopy(STALE_READ)
+    for each in variant["evidence"]["operations"]:
         each.update(position=each["position"] + 40, process=7, f="cas")
-    for each in other["evidence"]["circle"]:
+    for each in variant["evidence"]["circle"]:
         each.update({"from": each["from"] + 40, "to": each["to"] + 40, "text": "otherwise"})
-    other["evidence"]["circle"].reverse()
-    assert fingerprint("kv", [other]).id == fingerprint("kv", [STALE_READ]).id
+    variant["evidence"]["circle"].reverse()
+    assert fingerprint("kv", [variant]).id == fingerprint("kv", [STALE_READ]).id
 
 
 def test_the_system_makes_a_difference_but_not_the_edges_of_the_proof():
-    other = deepcopy(STALE_READ)
-    other["evidence"]["circle"][0]["why"] = "reads"
+    variant = deepcopy(STALE_READ)
+    variant["evidence"]["circle"][0]["why"] = "reads"
     assert fingerprint("raft", [STALE_READ]).id != fingerprint("kv", [STALE_READ]).id
-    assert fingerprint("kv", [other]).id == fingerprint("kv", [STALE_READ]).id
+    assert fingerprint("kv", [variant]).id == fingerprint("kv", [STALE_READ]).id
 
 
 def test_an_effect_that_happened_twice_is_told_from_one_that_was_lost():

@@ -220,8 +220,8 @@ def test_a_verdict_says_under_how_many_faults_the_system_claimed_to_serve():
     gate = {"gate": "served-during-faults", "held": True, "observed": {"asked": 2, "claimed": 3, "of": 12}}
     verdict = {"valid": True, "reason": "", "gates": [gate]}
     assert "Availability" not in render_verdict(verdict, width=110)
-    told = render_verdict(verdict, width=110, verbose=True)
-    assert "Availability was not checked during 9 of the 12 faults" in told
+    printed = render_verdict(verdict, width=110, verbose=True)
+    assert "Availability was not checked during 9 of the 12 faults" in printed
     gate["observed"]["claimed"] = 12
     assert "Availability" not in render_verdict(verdict, width=110, verbose=True)
 
@@ -242,9 +242,9 @@ def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose
     stored = Verdict(
         valid=valid, reason="So it is.", remarks=["Look here.", Aside("By the way."), "Look here."]
     ).to_json()
-    told = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).to_json(), verbose=verbose)
-    assert told.count("Look here.") == told.count("Look here. (2 times)") == 1
-    assert ("By the way." in told) is is_shown
+    printed = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).to_json(), verbose=verbose)
+    assert printed.count("Look here.") == printed.count("Look here. (2 times)") == 1
+    assert ("By the way." in printed) is is_shown
 
 
 def test_a_run_shows_three_remarks_and_a_pass_all_that_it_has_not_tested():

@@ -117,9 +117,14 @@ def test_unusual_values_are_as_distinct_as_the_usual_ones_and_fit_64_bits():
 @pytest.mark.parametrize("name", ["list-append", "rw-register", "txn-list-append", "txn-rw-register"])
 def test_transactions_are_drawn_as_in_elle_with_a_long_tail(name):
     transactions = [each.value for each in invoked(name, Mix(NEWEST))]
-    steps = [(f != "r", g != "r") for own in transactions for (f, a, _), (g, b, _) in pairwise(own) if a == b]
+    steps = [
+        (f != "r", g != "r")
+        for transaction in transactions
+        for (f, a, _), (g, b, _) in pairwise(transaction)
+        if a == b
+    ]
     assert set(steps) == {(False, False), (False, True), (True, False), (True, True)}
-    assert any(own[0][0] != "r" for own in transactions)
+    assert any(transaction[0][0] != "r" for transaction in transactions)
     lengths = sorted(map(len, transactions))
     assert lengths[len(lengths) // 2] <= 4
     assert lengths[-1] >= 30

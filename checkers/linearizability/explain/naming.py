@@ -60,16 +60,18 @@ class Names:
 
     def others(self, number: int) -> Iterator[Operation]:
         """Yield the operations outside the witness on a call's key, which began before that call ended."""
-        history, own, named = self._history, self.operations[number], set(self.calls.indices)
-        for index in range(bisect_left(history.invoke, own.complete or history.invoke[-1] + 1)):
-            if index not in named and (not self._key_named or history.key[index] == history.key[own.index]):
+        history, subject, named = self._history, self.operations[number], set(self.calls.indices)
+        for index in range(bisect_left(history.invoke, subject.complete or history.invoke[-1] + 1)):
+            if index not in named and (
+                not self._key_named or history.key[index] == history.key[subject.index]
+            ):
                 yield history[index]
 
     def after(self, number: int) -> Iterator[Operation]:
         """Yield the operations of the whole history on a call's key, which began after that call began."""
-        history, own = self._history, self.operations[number]
-        for index in range(own.index + 1, len(history)):
-            if not self._key_named or history.key[index] == history.key[own.index]:
+        history, subject = self._history, self.operations[number]
+        for index in range(subject.index + 1, len(history)):
+            if not self._key_named or history.key[index] == history.key[subject.index]:
                 yield history[index]
 
     def lacks_writes(self) -> bool:
@@ -129,9 +131,9 @@ class Names:
     def short(self, number: int) -> str:
         """Return what a call did, such as "write 7", or "put x: 7" where the key isn't named before."""
         operation = self.operations[number]
-        own = self.data_type.model.describe(self.call(number))
-        if own is not None:
-            return own
+        description = self.data_type.model.describe(self.call(number))
+        if description is not None:
+            return description
         words = self._words(operation, self.call(number), number)
         if self._key_named or operation.key is None:
             return " ".join([operation.f, *words])
@@ -143,9 +145,9 @@ class Names:
         found = operation.result
         if operation.f == "delete":
             return []
-        own = self.data_type.result(operation, call)
-        if own is not None:
-            return own
+        worded_result = self.data_type.result(operation, call)
+        if worded_result is not None:
+            return worded_result
         seen = found if call.known else operation.value
         if operation.f == "txn":
             return [micro_operations(seen) or show(seen)]

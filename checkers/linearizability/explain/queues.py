@@ -258,8 +258,8 @@ class _Contents:
             group.sort(key=self._calls.invokes.__getitem__)
             for early, late in pairwise(group):
                 if self._calls.returns[early] < self._calls.invokes[late]:
-                    one, other = self._names.name(early), self._names.name(late)
-                    sentences.append(f"{one} had returned before {other} was invoked.")
+                    early_name, late_name = self._names.name(early), self._names.name(late)
+                    sentences.append(f"{early_name} had returned before {late_name} was invoked.")
         staying = (value for value in values if value.removal is None)
         return [
             *sentences,
@@ -283,11 +283,11 @@ class _Pair(NamedTuple):
     def sentences(self, name: Callable[[int], str]) -> list[str]:
         """Describe the order of the insertions, and why the waiting value was present."""
         sentences = []
-        one, other = self.got.insertion, self.waiting.insertion
+        earlier, later = self.got.insertion, self.waiting.insertion
         if self.rule == "queue-order":
-            one, other = other, one
-        if self.rule != "priority" and one is not None and other is not None:
-            sentences.append(f"{name(one)} had returned before {name(other)} was invoked.")
+            earlier, later = later, earlier
+        if self.rule != "priority" and earlier is not None and later is not None:
+            sentences.append(f"{name(earlier)} had returned before {name(later)} was invoked.")
         others = [] if self.rule == "queue-order" else self.others
         sentences += [f"{name(each)} had returned before {name(self.call)} was invoked." for each in others]
         sentences += [

@@ -108,9 +108,9 @@ class Explanation:
     def headline(self) -> str:  # noqa: PLR0911 - one return a kind of contradiction
         """Return the contradiction in one clause."""
         refutation = self._refutation
-        own = self._data_type.headline(self.names, refutation, self._origin())
-        if own is not None:
-            return own
+        specific_headline = self._data_type.headline(self.names, refutation, self._origin())
+        if specific_headline is not None:
+            return specific_headline
         core = [self.name(number) for number in refutation.core]
         if refutation.rule == "never-written":
             return self._observed(refutation.core[0], self.start)
@@ -202,9 +202,9 @@ class Explanation:
 
     def sentences(self) -> list[str]:
         """Return the contradiction step by step."""
-        own = self._data_type.sentences(self.names, self._refutation, self._origin())
-        if own is not None:
-            return own
+        specific_sentences = self._data_type.sentences(self.names, self._refutation, self._origin())
+        if specific_sentences is not None:
+            return specific_sentences
         rule = self._refutation.rule
         explainers = {
             "never-written": self._never_written,

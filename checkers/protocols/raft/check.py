@@ -122,7 +122,7 @@ class RaftSafety(Promise):
         certificate: dict[str, Any] = {
             "kind": "invariants-held",
             "checker": self.name,
-            "notes": {node: len(own) for node, own in notes.items()},
+            "notes": {node: len(node_notes) for node, node_notes in notes.items()},
             "leaders": leaders,
         }
         filled = sum(len({index for index, _ in facts.entries.first}) for facts in all_facts)
@@ -176,13 +176,13 @@ def _two_leaders(facts: Facts) -> Iterator[tuple[int, Violation]]:
             for node, candidates in _votes(facts, term).items()
             if len(candidates) > 1
         ]
-        other = next((each for each in claims if each.note.node != first.note.node), None)
-        if other is not None:
+        rival = next((each for each in claims if each.note.node != first.note.node), None)
+        if rival is not None:
             names = sorted({each.note.node for each in claims})
             who = f"{' and '.join(names)} were both" if len(names) == 2 else f"{', '.join(names)} were all"
             summary = f"{who} elected leader of term {term}."
             claim = f"it leads term {term}"
-            yield term, violation("ES", summary, [(first.note, claim), (other.note, claim)], story)
+            yield term, violation("ES", summary, [(first.note, claim), (rival.note, claim)], story)
             continue
         again = next((each for each in claims if each.startup is not first.startup), None)
         if again is not None:
@@ -268,8 +268,8 @@ def _differing(index: int, one: NodeNote, two: NodeNote) -> str:
         if one.node == two.node:
             return f"Two snapshots of {one.node} up to index {index} hold different entries."
         return f"The snapshots of {one.node} and {two.node} up to index {index} hold different entries."
-    snapshot, other = (two, one) if one.kind == "applied" else (one, two)
-    who = "it" if snapshot.node == other.node else other.node
+    snapshot, counterpart = (two, one) if one.kind == "applied" else (one, two)
+    who = "it" if snapshot.node == counterpart.node else counterpart.node
     return f"The snapshot of {snapshot.node} up to index {index} differs from the entries that {who} applied."
 
 

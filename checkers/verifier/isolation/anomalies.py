@@ -96,38 +96,38 @@ class Lists:
             element in found for register, element in self.appends(record) for found in self.found(register)
         )
 
-    def overwritten(self, one: TransactionRecord, other: TransactionRecord) -> bool:
-        """Whether an element of the first was there before one of the second."""
+    def overwritten(self, source: TransactionRecord, target: TransactionRecord) -> bool:
+        """Whether an element of the source was there before one of the target."""
         return any(
             is_before(first, second, found)
-            for register, first in self.appends(one)
-            for same, second in self.appends(other)
+            for register, first in self.appends(source)
+            for same, second in self.appends(target)
             if same == register
             for found in self.found(register)
         )
 
-    def observed(self, one: TransactionRecord, other: TransactionRecord) -> bool:
-        """Whether the second read an element of the first."""
+    def observed(self, source: TransactionRecord, target: TransactionRecord) -> bool:
+        """Whether the target read an element of the source."""
         return any(
             element in found
-            for register, element in self.appends(one)
-            for found in self.found(register, by=other)
+            for register, element in self.appends(source)
+            for found in self.found(register, by=target)
         )
 
-    def missed(self, one: TransactionRecord, other: TransactionRecord) -> bool:
-        """Whether the first read a list without an element of the second."""
+    def missed(self, source: TransactionRecord, target: TransactionRecord) -> bool:
+        """Whether the source read a list without an element of the target."""
         return any(
             element not in found
-            for register, element in self.appends(other)
-            for found in self.found(register, by=one)
+            for register, element in self.appends(target)
+            for found in self.found(register, by=source)
         )
 
-    def outdated(self, one: TransactionRecord, other: TransactionRecord) -> set[Hashable]:
-        """Return the lists to which both appended, the first after a read without the second's element."""
+    def outdated(self, source: TransactionRecord, target: TransactionRecord) -> set[Hashable]:
+        """Return the lists to which both appended, the source after a read without the target's element."""
         found = set()
-        for register, element in self.appends(other):
-            steps = [step for step in one.steps if step.register == register]
-            reads = self.found(register, by=one)
+        for register, element in self.appends(target):
+            steps = [step for step in source.steps if step.register == register]
+            reads = self.found(register, by=source)
             appended = any(step.kind == "push" for step in steps)
             if appended and steps[0].kind == "read" and reads and element not in reads[0]:
                 found.add(register)
@@ -167,12 +167,13 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
         rank = _rank([why for _, _, why in edges])
         if rank in (BASE_LEVELS.index("read-atomic"), BASE_LEVELS.index("causal")):
             rank = _rank_of_missed_write(rank, edges, lists)
-        for one, other, why in edges:
-            if ORDERED.get(why, ANY) > level.order or not _holds(one, other, why, lists):
+        for source, target, why in edges:
+            if ORDERED.get(why, ANY) > level.order or not _holds(source, target, why, lists):
                 raise RejectedError(
-                    f"The history shows no {why} edge from transaction {one.position} to {other.position}."
+                    f"The history shows no {why} edge from transaction {source.position} to "
+                    f"{target.position}."
                 )
-        about = [one for one, _, _ in edges]
+        about = [source for source, _, _ in edges]
     else:
         about = named(certificate, records)
         anomaly = word(certificate, "anomaly", FLAWS)
@@ -212,15 +213,20 @@ def _edges(
     return found
 
 
-def _holds(one: TransactionRecord, other: TransactionRecord, why: str, lists: Lists) -> bool:
-    """Return whether both transactions committed, and the first precedes the second for this reason."""
+def _holds(source: TransactionRecord, target: TransactionRecord, why: str, lists: Lists) -> bool:
+    """Return whether both transactions committed, and the source precedes the target for this reason."""
     # A transaction that may not have happened can be left out, which would break the cycle.
-    if one is other or one.failed or other.failed or not (lists.committed(one) and lists.committed(other)):
+    if (
+        source is target
+        or source.failed
+        or target.failed
+        or not (lists.committed(source) and lists.committed(target))
+    ):
         return False
     if why in ORDERED:
-        done = one.complete is not None and one.complete < other.position
-        return done and (why == "real-time" or one.process == other.process)
-    return bool(DEPENDENCIES[why](lists, one, other))
+        done = source.complete is not None and source.complete < target.position
+        return done and (why == "real-time" or source.process == target.process)
+    return bool(DEPENDENCIES[why](lists, source, target))
 
 
 def _rank(whys: Sequence[str]) -> int:
@@ -352,12 +358,12 @@ def _contradictory(about: Sequence[TransactionRecord], lists: Lists) -> bool:
     del lists
     for each in about:
         before: dict[Hashable, tuple[Hashable, ...]] = {}
-        own: dict[Hashable, tuple[Hashable, ...]] = {}
+        pushed_so_far: dict[Hashable, tuple[Hashable, ...]] = {}
         everything = {(step.register, step.left) for step in each.steps if step.kind == "push"}
         for step in each.steps if each.complete is not None else ():
-            mine = own.get(step.register, ())
+            mine = pushed_so_far.get(step.register, ())
             if step.kind == "push":
-                own[step.register] = (*mine, step.left)
+                pushed_so_far[step.register] = (*mine, step.left)
                 continue
             found = elements_of(step)
             others = found[: len(found) - len(mine)]

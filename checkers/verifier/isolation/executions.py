@@ -167,12 +167,16 @@ def _groups(certificate: Mapping[str, Any], history: History, budget: Budget) ->
 
 def _actions(operation: Operation) -> list[Any]:
     """Return the actions of an operation. Only those of a committed one have results."""
-    told = operation.result if operation.status == "ok" and operation.f != "init" else operation.value
-    if operation.f == "init" and isinstance(told, dict):
-        told = [["w", key, value] for key, value in told.items()]
-    if not isinstance(told, list) or not all(map(_is_action, told)):
-        raise RejectedError(f"Operation {operation.invoke} has {show(told)}, which doesn't fit the model.")
-    return told
+    micro_operations = (
+        operation.result if operation.status == "ok" and operation.f != "init" else operation.value
+    )
+    if operation.f == "init" and isinstance(micro_operations, dict):
+        micro_operations = [["w", key, value] for key, value in micro_operations.items()]
+    if not isinstance(micro_operations, list) or not all(map(_is_action, micro_operations)):
+        raise RejectedError(
+            f"Operation {operation.invoke} has {show(micro_operations)}, which doesn't fit the model."
+        )
+    return micro_operations
 
 
 def _is_action(action: Any) -> bool:
@@ -222,7 +226,7 @@ class _Group:
         self._actions = {each.invoke: _actions(each) for each in operations}
         self._versions: dict[str, list[tuple[int, Any]]] = {}
         for action in (
-            each[1] if each[0] == "undone" else each for own in self._actions.values() for each in own
+            each[1] if each[0] == "undone" else each for actions in self._actions.values() for each in actions
         ):
             rows = self._scope(action) if action[0] in _OF_ONE_ROW or _lists_keys(action[1]) else []
             rows += [row for row, _ in _found(action)] if action[0] in ("rp", "lock") else []

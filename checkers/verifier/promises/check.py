@@ -90,14 +90,16 @@ def _check_tested(rule: Rule, evidence: RunEvidence) -> None:
     kind = next(iter(rule.notes), None)
     if kind is None and not any(each.status == "ok" and rule.judges(each) for each in evidence.operations):
         raise RejectedError("No operation that the property covers completed with ok, so nothing was tested.")
-    if kind is not None and not any(note.kind == kind for own in evidence.notes.values() for note in own):
+    if kind is not None and not any(
+        note.kind == kind for node_notes in evidence.notes.values() for note in node_notes
+    ):
         raise RejectedError(f"No node noted {kind!r}, so nothing was tested.")
 
 
 def _check_notes(rule: Rule, evidence: RunEvidence) -> None:
     """Reject notes that the rule would misread. One with none of several fields may not be meant for it."""
     for kind, fields in rule.notes.items():
-        every = [note for own in evidence.notes.values() for note in own if note.kind == kind]
+        every = [note for node_notes in evidence.notes.values() for note in node_notes if note.kind == kind]
         meant = [note for note in every if len(fields) == 1 or fields.keys() & note.fields.keys()]
         for note, (name, wanted) in product(meant or every, fields.items()):
             if name not in note.fields or not _is(note.fields[name], wanted):

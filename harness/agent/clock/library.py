@@ -106,8 +106,8 @@ def _compile(library: Path, sources: Sequence[str], flags: Sequence[str] = ()) -
         check=False,
     )
     if done.returncode:
-        said = done.stderr.decode(errors="replace").strip().partition("\n")[0]
+        first_error = done.stderr.decode(errors="replace").strip().partition("\n")[0]
         raise OSError(
             f"Clock faults are not available on this host: {compiler} failed to build the clock library: "
-            f"{said}."
+            f"{first_error}."
         )

@@ -213,14 +213,14 @@ class Clocks:
         self._vdso = self._prepare_vdso((uploaded or {}).get(VDSO))
         trial = self.clock("trial")
         trial.set(1.0, TEST_OFFSET_SECONDS, time.monotonic_ns())
-        told = subprocess.run(  # noqa: S603  the nodes' own Python
+        probe = subprocess.run(  # noqa: S603  the nodes' own Python
             [python, "-I", "-S", "-c", "import time; print(time.time())"],
             env={**os.environ, **self.environment(trial)},
             capture_output=True,
             text=True,
             check=False,
         ).stdout
-        if not told or float(told) < time.time() + TEST_OFFSET_SECONDS / 2:
+        if not probe or float(probe) < time.time() + TEST_OFFSET_SECONDS / 2:
             raise OSError(
                 f"Clock faults are not available on this host: {python} bypasses the C library when it "
                 "reads the time."

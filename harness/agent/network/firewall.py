@@ -270,19 +270,22 @@ def name_for(folder: Path) -> str:
     return f"splitbrain-{hashlib.sha256(str(folder).encode()).hexdigest()[:12]}"
 
 
-def check_source_address(own: str, peers: Iterable[str]) -> None:
-    """Raise OSError if this host sends from another of its addresses than `own`, which peers' rules match."""
-    if own.startswith("127.") or not _is_local(own):  # behind NAT, only the peers see the address
+def check_source_address(local_address: str, peers: Iterable[str]) -> None:
+    """Raise OSError unless this host sends from `local_address`, which the rules of its peers match."""
+    if local_address.startswith("127.") or not _is_local(
+        local_address
+    ):  # behind NAT, only the peers see the address
         return
-    for peer in sorted(set(peers) - {own}):
-        source = own
+    for peer in sorted(set(peers) - {local_address}):
+        source = local_address
         with socket.socket(type=socket.SOCK_DGRAM) as route, suppress(OSError):
             route.connect((peer, 1))  # sends nothing
             source = route.getsockname()[0]
-        if source != own:
+        if source != local_address:
             raise OSError(
-                f"Links can't be cut here: packets to {peer} have the source address {source}, not {own}. "
-                f"Set address={source}, or give that route `src {own}`."
+                f"Links can't be cut here: packets to {peer} have the source address {source}, not "
+                f"{local_address}. "
+                f"Set address={source}, or give that route `src {local_address}`."
             )
 
 

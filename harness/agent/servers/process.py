@@ -243,8 +243,12 @@ class ServerProcess(NodeProcess):
                 "The server's start command has to stay in the foreground. A service of systemd can't be "
                 "tested. "
             )
-        told = f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
-        sentence = f"{self.name} did not come up: {status}.{command}{told}{self._advice_on_uploads(log)}"
+        log_sentence = (
+            f"The end of its log:\n{log}" if log.strip() not in ("", status) else "Its log is empty."
+        )
+        sentence = (
+            f"{self.name} did not come up: {status}.{command}{log_sentence}{self._advice_on_uploads(log)}"
+        )
         return {"refused": {"sentence": sentence.replace(self._site.bundle, ""), "blame": "user"}}
 
     def left_behind(self) -> dict[str, Path]:
@@ -320,9 +324,9 @@ class ServerProcess(NodeProcess):
             # A launcher of a container holds its files mounted, which the next one mounts again.
             while launchers and (order["step"] == "end" or "container" in self.launch):
                 launchers.pop().close()
-            told = f"`{shlex.join(command or ())}` on {self.name} ended with {outcome['status']}"
-            told += f": {outcome['output']}"
-            done(outcome, None if outcome["code"] == 0 else f"{told.rstrip(':. ')}.")
+            failure = f"`{shlex.join(command or ())}` on {self.name} ended with {outcome['status']}"
+            failure += f": {outcome['output']}"
+            done(outcome, None if outcome["code"] == 0 else f"{failure.rstrip(':. ')}.")
 
         if "end" in commands:
             undo.write_text(json.dumps({"config": {**self._config, "only": commands["end"]}}))

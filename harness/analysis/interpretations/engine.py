@@ -66,13 +66,19 @@ def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tup
     survivors, remarks = _Survivors(first), list[str]()
     try:
         for alternative in source(first, case):
-            other = _under(alternative) if alternative.cases else None
-            if alternative.cases and (other is None or not _reverses(first, other, alternative)):
-                survivors.note(alternative, other)
+            second_result = _under(alternative) if alternative.cases else None
+            if alternative.cases and (
+                second_result is None or not _reverses(first, second_result, alternative)
+            ):
+                survivors.note(alternative, second_result)
             elif alternative.only_remarks:
                 remarks.append(alternative.reason)
             else:
-                quoted = f" {other.reason}" if other is not None and alternative.quotes_result else ""
+                quoted = (
+                    f" {second_result.reason}"
+                    if second_result is not None and alternative.quotes_result
+                    else ""
+                )
                 return withdrawn(first, alternative.reason + quoted), []
             if first.valid is False:  # a pass goes on to the next alternative, which then names its option
                 case.budget.check()
@@ -88,12 +94,12 @@ def withdrawn(result: CheckResult, reason: str) -> CheckResult:
     return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
 
 
-def _reverses(first: CheckResult, other: CheckResult, alternative: Alternative) -> bool:
+def _reverses(first: CheckResult, second: CheckResult, alternative: Alternative) -> bool:
     if first.valid is True:
-        return other.valid is not True
-    if other.valid is False and alternative.combines_with is not None:
-        return reconsider(other, alternative.cases[0], alternative.combines_with)[0].valid == "unknown"
-    return other.valid is True
+        return second.valid is not True
+    if second.valid is False and alternative.combines_with is not None:
+        return reconsider(second, alternative.cases[0], alternative.combines_with)[0].valid == "unknown"
+    return second.valid is True
 
 
 def _under(alternative: Alternative) -> CheckResult | None:
@@ -143,18 +149,26 @@ class _Survivors:
         self.remark = ""
         self._is_settled = False
 
-    def note(self, alternative: Alternative, other: CheckResult | None) -> None:
+    def note(self, alternative: Alternative, second_result: CheckResult | None) -> None:
         assumption = alternative.assumption
-        if other is None or not assumption:
+        if second_result is None or not assumption:
             return
-        if other.valid == "unknown":
+        if second_result.valid == "unknown":
             self._is_settled = True
             self.remark = f"It was not decided whether the history is valid if {assumption}."
-        elif other.violations and alternative.is_likelier and _blamed(other) != _blamed(self._first):
+        elif (
+            second_result.violations
+            and alternative.is_likelier
+            and _blamed(second_result) != _blamed(self._first)
+        ):
             # The certificate stays, since it proves the question as it was asked.
-            self.result = replace(self._first, reason=other.reason, violations=other.violations)
+            self.result = replace(
+                self._first, reason=second_result.reason, violations=second_result.violations
+            )
             self._is_settled = True
             self.remark = f"This assumes that {assumption}. If not: {self._first.reason}"
-        elif other.violations and other.reason != self._first.reason and not self._is_settled:
+        elif second_result.violations and second_result.reason != self._first.reason and not self._is_settled:
             # The first violation may be an artifact of the interpretation; this one is real.
-            self.remark = f"The history is invalid even if {assumption}: {other.violations[0].summary}"
+            self.remark = (
+                f"The history is invalid even if {assumption}: {second_result.violations[0].summary}"
+            )

@@ -127,8 +127,8 @@ def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterato
     if not options.states_model and case.model.name in ("fifo-queue", "queue"):
         from ...plugins import registry  # noqa: PLC0415  only for such files
 
-        other = registry.find("models", "total-queue").make()
-        as_jobs = case._replace(model=other, history=history_for(other, case.history))
+        total_queue = registry.find("models", "total-queue").make()
+        as_jobs = case._replace(model=total_queue, history=history_for(total_queue, case.history))
         yield Alternative(TOTAL_QUEUE, [as_jobs], only_remarks=True)
 
 

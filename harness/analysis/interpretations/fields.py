@@ -55,8 +55,8 @@ def try_other_readings(
         return result, remarks
     if result.valid == "unknown":
         return replace(result, reason=f"{result.reason} {_advice(questions, ())}"), remarks
-    result, said = reconsider(result, case, partial(_other_readings, log, stated, prepare))
-    return result, remarks + said
+    result, new_remarks = reconsider(result, case, partial(_other_readings, log, stated, prepare))
+    return result, remarks + new_remarks
 
 
 def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[str] = ()) -> list[Question]:
@@ -114,14 +114,14 @@ def _other_readings(
     for answers in _combinations(log.questions, first):
         choice = Choice.of_all(each.choice for each in answers)
         try:
-            other = log.choosing(choice)
-            reread = prepare(interpreted(other.history(), stated), stated, case.budget)
+            alternative_log = log.choosing(choice)
+            reread = prepare(interpreted(alternative_log.history(), stated), stated, case.budget)
         except (HistoryError, UsageError):  # read this way, the log is no history of any model
             continue
         if OK in reread.history.status:
             words = listed([each.words for each in answers])
             yield Alternative(
-                _question(first, answers, [*log.questions, *other.questions]),
+                _question(first, answers, [*log.questions, *alternative_log.questions]),
                 [reread],
                 f"{words} ({choice.flags})" if choice.fields and first.valid is False else "",
                 combines_with=of_the_table,

@@ -233,20 +233,21 @@ def _other_model(case: HistoryToDecide) -> Proposal | None:
         return None
     from ...plugins import registry  # noqa: PLC0415  few models are like another
 
-    other: Model = registry.find("models", guessed.alike[0]).make()
-    names = dict(zip(guessed.functions, other.functions, strict=False))
+    similar_model: Model = registry.find("models", guessed.alike[0]).make()
+    names = dict(zip(guessed.functions, similar_model.functions, strict=False))
     renamed = [f"{f}={names[f]}" for f in history.functions if names.get(f, f) != f]
     if renamed and len(history) < RENAME_MIN_OPERATIONS:
         return None
-    shows_other = {"queue": _was_overtaken, "reentrant-lock": _was_acquired_twice}.get(other.name)
+    shows_other = {"queue": _was_overtaken, "reentrant-lock": _was_acquired_twice}.get(similar_model.name)
     if shows_other is not None and not shows_other(history):
         return None
-    flags = " ".join([f"--model {other.name}", *(f"--rename {each}" for each in renamed)])
+    flags = " ".join([f"--model {similar_model.name}", *(f"--rename {each}" for each in renamed)])
     seen = replace(history, functions=[names.get(f, f) for f in history.functions])
     return Proposal(
-        f"The history is valid as {other.name}, not as {guessed.name}, and the file does not say which it is"
+        f"The history is valid as {similar_model.name}, not as {guessed.name}, and the file does not say "
+        "which it is"
         f" about: use {flags}, or --model {guessed.name}. As {guessed.name}",
-        cases=[case._replace(history=seen, model=other)],
+        cases=[case._replace(history=seen, model=similar_model)],
     )
 
 

@@ -131,8 +131,8 @@ def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
     with closing(_AdminTask(hosts, "clean", patience)) as task:
         failures = task.log_in()
         return {
-            name: Report(said.get("cleaned", {}), failure=failures.get(name))
-            for name, said in task.said.items()
+            name: Report(answers.get("cleaned", {}), failure=failures.get(name))
+            for name, answers in task.said.items()
         }
 
 

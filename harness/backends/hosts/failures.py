@@ -35,9 +35,9 @@ class HostError(Exception):
 def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
     """Return one error that lists all unusable hosts."""
     passing = all(failure.passing for failure in failures.values())
-    told = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
+    by_host = "\n".join(f"  {host}: {failure}" for host, failure in failures.items())
     subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
-    sentence = f"{subject} can't be used; nothing was run.\n{told}"
+    sentence = f"{subject} can't be used; nothing was run.\n{by_host}"
     away = {host: f"{each.step}: {each.why.removesuffix('.')}" for host, each in failures.items()}
     return HostsAwayError(sentence, away) if passing else UsageError(sentence)
 
@@ -61,9 +61,9 @@ def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:
     return HostFailure("host key", why, f"If that is right, accept it: {command}")
 
 
-def same_host(other: str) -> HostFailure:
+def same_host(other_name: str) -> HostFailure:
     """Return the failure for a host that was named twice."""
-    return HostFailure("host", f"it is the same machine as {other}", "Name each host once.")
+    return HostFailure("host", f"it is the same machine as {other_name}", "Name each host once.")
 
 
 def changed_key(name: str, fingerprint: str, forget: str) -> HostFailure:
@@ -96,33 +96,33 @@ NO_ANSWER = (
 """Messages of ssh for a host that is unreachable, perhaps temporarily."""
 
 
-def read_ssh(said: str, name: str, user: str, command: str) -> HostFailure:
+def read_ssh(stderr: str, name: str, user: str, command: str) -> HostFailure:
     """Diagnose a failed login from the output of `ssh -v`."""
-    lines = [line for line in said.splitlines() if line and not line.startswith("debug")]
+    lines = [line for line in stderr.splitlines() if line and not line.startswith("debug")]
     last = lines[-1] if lines else "ssh printed no error"
-    if failure := _read_host_key(said, name, command):
+    if failure := _read_host_key(stderr, name, command):
         return failure
-    if "Permission denied" in last or "Too many authentication failures" in said:
+    if "Permission denied" in last or "Too many authentication failures" in stderr:
         return no_login(user, command)
-    if "Could not resolve hostname" in said and "Temporary failure" not in said:
+    if "Could not resolve hostname" in stderr and "Temporary failure" not in stderr:
         return no_name(name)
-    if re.search(NO_ANSWER, said):
+    if re.search(NO_ANSWER, stderr):
         return no_answer(name, last)
     return HostFailure("login", last, f"Check that `{command}` works.")
 
 
-def _read_host_key(said: str, name: str, command: str) -> HostFailure | None:
-    keys = re.findall(r"Server host (?:key|certificate): (\S+ [^\s,]+)", said)
+def _read_host_key(stderr: str, name: str, command: str) -> HostFailure | None:
+    keys = re.findall(r"Server host (?:key|certificate): (\S+ [^\s,]+)", stderr)
     fingerprint = keys[-1] if keys else "not shown"
-    if "REVOKED HOST KEY" in said or " revoked by file " in said:
+    if "REVOKED HOST KEY" in stderr or " revoked by file " in stderr:
         why = f"the key of {name} is revoked: {fingerprint}. It may have been stolen"
         return HostFailure("host key", why, "Give the host a new SSH host key.")
-    if problem := re.search(r"Error checking host key .*|Bad server host key.*", said):
+    if problem := re.search(r"Error checking host key .*|Bad server host key.*", stderr):
         return HostFailure("host key", problem[0].strip(), f"Check that `{command}` works.")
-    if "IDENTIFICATION HAS CHANGED" in said:
-        found = re.search(r"ssh-keygen .*", said)
+    if "IDENTIFICATION HAS CHANGED" in stderr:
+        found = re.search(r"ssh-keygen .*", stderr)
         return changed_key(name, fingerprint, found.group().strip() if found else f"ssh-keygen -R {name}")
-    if "Host key verification failed" in said:
-        met = re.findall(r"Authenticating to (\S+) as", said)  # which may be the jump host before it
+    if "Host key verification failed" in stderr:
+        met = re.findall(r"Authenticating to (\S+) as", stderr)  # which may be the jump host before it
         return unknown_key(met[-1] if met else name, fingerprint, command)
     return None

@@ -106,10 +106,10 @@ class ParamikoTransport:
                 )
         return HostFailure("login", f"{type(error).__name__}: {error}", f"Check that `{command}` works.")
 
-    def failure(self, said: str) -> HostFailure:
+    def failure(self, stderr: str) -> HostFailure:
         """Return why the login failed or the command ended."""
         return self._failure or HostFailure(
-            "agent", said.strip() or "it exited without a message", "Try again.", passing=True
+            "agent", stderr.strip() or "it exited without a message", "Try again.", passing=True
         )
 
     def close(self) -> None:

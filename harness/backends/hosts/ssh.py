@@ -164,6 +164,6 @@ class OpenSsh(CommandTransport):
         super().__init__([*ssh, "-v", *(f"-o{option}" for option in options), "--", host], one_line=True)
         self._config = config
 
-    def failure(self, said: str) -> HostFailure:
+    def failure(self, stderr: str) -> HostFailure:
         config = self._config
-        return read_ssh(said, config.named.name, config.one("user"), shlex.join([*config.command, "true"]))
+        return read_ssh(stderr, config.named.name, config.one("user"), shlex.join([*config.command, "true"]))

@@ -37,8 +37,8 @@ class Transport(Protocol):
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
         """Start a command there, with its standard error in `log`. Raises OSError if that can't be tried."""
 
-    def failure(self, said: str) -> HostFailure:
-        """Return why the command ended prematurely. `said` is its standard error."""
+    def failure(self, stderr: str) -> HostFailure:
+        """Return why the command ended prematurely. `stderr` is its standard error."""
 
     def close(self) -> None:
         """Close the connection in any state. Idempotent."""
@@ -56,9 +56,9 @@ class CommandTransport:
         self._process: subprocess.Popen[bytes] | None = None
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        told = [shlex.join(command)] if self._one_line else command
+        words = [shlex.join(command)] if self._one_line else command
         process = self._process = subprocess.Popen(  # noqa: S603  the caller's own command
-            [*self._prefix, *told],
+            [*self._prefix, *words],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=log,
@@ -70,7 +70,7 @@ class CommandTransport:
         with process.stdin, process.stdout:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
 
-    def failure(self, said: str) -> HostFailure:
+    def failure(self, stderr: str) -> HostFailure:
         with suppress(subprocess.TimeoutExpired):
             # The loader's alarm ends a command that waits too long for its orders, and prints nothing.
             if self._process is not None and self._process.wait(EXIT_SECONDS) == -signal.SIGALRM:
@@ -78,7 +78,7 @@ class CommandTransport:
                 return HostFailure("command", "it gave up waiting for this machine", advice, passing=True)
         return HostFailure(
             "command",
-            said.strip() or "it exited without a message",
+            stderr.strip() or "it exited without a message",
             "The command that connects to the host must start a shell.",
         )
 

@@ -62,23 +62,27 @@ def _conclude(
     accused = sorted({each["system"] for each in controls if each["kinds"] and each["promised"]})
     results = Counter(cell["result"] for row in rows for cell in row["cells"])
     tried = results.total() - results[NOT_TRIED]
-    told = f"{results[FOUND]} of {tried} searches found their bug"
+    sentence = f"{results[FOUND]} of {tried} searches found their bug"
     doubts = []
     if cut_short:
-        doubts.append(Doubt(f"The search for the seeded bugs was interrupted: {told}.", Cause.INTERRUPTED))
+        doubts.append(
+            Doubt(f"The search for the seeded bugs was interrupted: {sentence}.", Cause.INTERRUPTED)
+        )
     if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
         doubts.append(
             Doubt(
-                f"{told}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
+                f"{sentence}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
                 Cause.NOT_DECIDED,
             )
         )
     if not tried:
         doubts.append(Doubt("There was no seeded bug to search for."))
     if results[FOUND] < tried:
-        doubts.append(Doubt(f"{told}."))
+        doubts.append(Doubt(f"{sentence}."))
     violated = f"Without any seeded bug, {listed(accused)} violated a property." if accused else ""
-    return summary_of(runs, f"{told}.", violated, doubts, is_violated=bool(accused), interrupted=cut_short)
+    return summary_of(
+        runs, f"{sentence}.", violated, doubts, is_violated=bool(accused), interrupted=cut_short
+    )
 
 
 def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchResult]) -> dict[str, Any]:

@@ -141,8 +141,8 @@ def _in_tree(spec: RunSpec, tree: Tree) -> RunSpec:
 
 def _refuse_unbuilt(record: RunRecord, adapter: Path, top: Path) -> None:
     """Raise `UsageError` if the run has a program that a checkout lacks until it is built."""
-    own = next((file for file in record.code if adapter.as_posix().endswith(f"/{file.path}")), None)
-    base = adapter.parents[own.path.count("/")] if own else adapter.parent
+    adapter_file = next((file for file in record.code if adapter.as_posix().endswith(f"/{file.path}")), None)
+    base = adapter.parents[adapter_file.path.count("/")] if adapter_file else adapter.parent
     for file in (file for file in record.code if file.program and not is_tracked(base / file.path)):
         example = shlex.quote("make" if (top / "Makefile").is_file() else "COMMAND")
         raise UsageError(

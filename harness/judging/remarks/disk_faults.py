@@ -209,9 +209,9 @@ def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
     remarks = []
     for key, last in {(each.node, each.disk): each for each in excused}.items():
         times = f" {counts[key]:,} times" if counts[key] > 1 else ""
-        said = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
+        last_words = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
         remarks.append(
             f"{last.node} stopped{times} on its {last.disk} disk, which is not a violation "
-            f"({last.status}){said}."
+            f"({last.status}){last_words}."
         )
     return remarks

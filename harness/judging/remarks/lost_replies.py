@@ -77,10 +77,10 @@ def suspect_strikes(
         return []
     spans = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
     suspects = [
-        [strike for strike in strikes if any(start <= strike.time <= end for start, end in own)]
-        for own in spans
+        [strike for strike in strikes if any(start <= strike.time <= end for start, end in witness_spans)]
+        for witness_spans in spans
     ]
-    shared = Counter(kind for own in suspects for kind in {strike.kind for strike in own})
+    shared = Counter(kind for nearby in suspects for kind in {strike.kind for strike in nearby})
     moment = _moment(witnesses[0], history)
     # What a property cites may be the start of the story, such as the submission of a job that gets lost.
     if moment is not None and "cited_operations" not in witnesses[0]:

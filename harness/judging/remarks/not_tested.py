@@ -51,7 +51,7 @@ def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
         if not (is_alone and _needs_peers(name))
     ]
     return {
-        "hit": {name: sorted(own) for name, own in sorted(hit.items())},
+        "hit": {name: sorted(targets) for name, targets in sorted(hit.items())},
         "not_tested": {
             "faults": unused,
             "roles": dict(sorted(spared.items())),
@@ -91,11 +91,13 @@ def leader_changes(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> int
     changes = 0
     for leader in facts.system.leaders.values():
         claims: dict[tuple[str, str], list[tuple[int, str]]] = defaultdict(list)
-        for node, own in notes.items():
+        for node, node_notes in notes.items():
             claims[groups[node]] += [
-                (note.time, node) for note in own if leader.matches(note.kind, note.fields)
+                (note.time, node) for note in node_notes if leader.matches(note.kind, note.fields)
             ]
         changes += sum(
-            one != other for own in claims.values() for (_, one), (_, other) in pairwise(sorted(own))
+            before != after
+            for group_claims in claims.values()
+            for (_, before), (_, after) in pairwise(sorted(group_claims))
         )
     return changes

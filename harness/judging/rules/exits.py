@@ -61,7 +61,9 @@ class Rulings:
         remarks = []
         for what, lives in self.allowed.items():
             times = f"{len(lives):,} times, last " if len(lives) > 1 else ""
-            remarks.append(f"{what}, which is not a violation ({times}{lives[-1].status}){_said(lives[-1])}.")
+            remarks.append(
+                f"{what}, which is not a violation ({times}{lives[-1].status}){_last_words(lives[-1])}."
+            )
         return remarks
 
 
@@ -164,7 +166,7 @@ def _finished(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | N
     return Doubt(
         Cause.DID_NOT_SERVE,
         f"{node.name} exited with status 0 at {seconds(life.end)}, after the faults had begun, and stayed "
-        f"down{_said(life)}. If it is a one-off job, let a service depend on it with `condition: "
+        f"down{_last_words(life)}. If it is a one-off job, let a service depend on it with `condition: "
         "service_completed_successfully`.",
     )
 
@@ -191,11 +193,11 @@ def _never_worked(facts: Facts, node: NodeRecord, life: Life) -> bool:
 
 
 def _never_came_up(node: NodeRecord, life: Life, how: str) -> Doubt:
-    sentence = f"{node.name} never came up: {how} before any fault, with {life.status}{_said(life)}."
+    sentence = f"{node.name} never came up: {how} before any fault, with {life.status}{_last_words(life)}."
     return Doubt(Cause.NEVER_CAME_UP, sentence)
 
 
-def _said(life: Life) -> str:
+def _last_words(life: Life) -> str:
     line = reason(life.log)[:REASON_CHARACTERS].removesuffix(".")
     return f": {line}" if line else ""
 

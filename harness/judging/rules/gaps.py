@@ -66,14 +66,15 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
     # A gap under every kill says the same of each one.
     gaps = [gap for gap in gaps if (gap[0], f"any {kind_of.get(gap[1])}", gap[2]) not in gaps]
     names = {fault.id: f"the {fault.fault} at {(fault.began or 0) / SECOND:.1f} s" for fault in faults}
-    told = [
+    clauses = [
         CLAUSES[check].format(kinds=listed(kinds, "or"), span=names.get(span, span))
         for check, span, kinds in gaps
     ]
-    if others := len(told[GAPS_SHOWN:]):
-        told[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
+    if others := len(clauses[GAPS_SHOWN:]):
+        clauses[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
     remark = (
-        f"Some kinds of operation were not tested under every fault: {'; '.join(told)}. To test them, raise "
+        f"Some kinds of operation were not tested under every fault: {'; '.join(clauses)}. To test them, "
+        "raise "
         "--rate and --concurrency."
     )
     is_minor = all(

@@ -86,12 +86,14 @@ def _refusing_only_this(facts: Facts, attempts: Sequence[Attempt]) -> dict[str, 
     """Return the attempts on a key of each node that refused them all, while it served other keys."""
     refusing = {}
     for node in sorted({attempt.node for attempt in attempts}):
-        own = [attempt for attempt in attempts if attempt.node == node]
-        track = facts.attempts.by_kind[own[0].kind][node]
-        other = track.first_served(own[0].invoked)
-        if other is not None and not any(attempt.served for attempt in own):
+        at_node = [attempt for attempt in attempts if attempt.node == node]
+        track = facts.attempts.by_kind[at_node[0].kind][node]
+        next_served = track.first_served(at_node[0].invoked)
+        if next_served is not None and not any(attempt.served for attempt in at_node):
             # Until it served that other key, the whole node may have been out.
-            refusing[node] = [attempt for attempt in own if attempt.invoked >= other.invoked] or own[-1:]
+            refusing[node] = [
+                attempt for attempt in at_node if attempt.invoked >= next_served.invoked
+            ] or at_node[-1:]
     return refusing
 
 

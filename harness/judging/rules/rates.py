@@ -215,12 +215,12 @@ def _recent(attempts: Sequence[Attempt], span: OwedSpan) -> list[Attempt]:
             if attempt.invoked >= span.start:
                 owed_by_kind[attempt.node, attempt.kind].append(attempt)
     series = (*by_node.values(), *owed_by_kind.values())
-    last = {id(attempt) for own in series for attempt in own[-RECENT_ATTEMPTS:]}
+    last = {id(attempt) for node_attempts in series for attempt in node_attempts[-RECENT_ATTEMPTS:]}
     middle = (span.changed + span.end) // 2
     return [
         attempt
-        for own in by_node.values()
-        for attempt in own
+        for node_attempts in by_node.values()
+        for attempt in node_attempts
         if attempt.invoked >= middle or id(attempt) in last
     ]
 
@@ -388,13 +388,13 @@ def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Colle
         if is_divided or len({attempt.node for attempt in now}) == 1:
             continue
         for node in sorted({node for node, failed in failing if kind in (None, failed)}):
-            own = [attempt for attempt in now if attempt.node == node]
+            at_node = [attempt for attempt in now if attempt.node == node]
             before = Share.among(attempt for attempt in then if attempt.node == node)
             others = Share.among(attempt for attempt in now if attempt.node != node)
             reference = usual + others if others.rate < least else usual
             own_least = max(least, before.rate + MIN_RISE)
-            if Share.among(own).rate >= own_least:
-                yield Rise(own, window, node, before, reference, own_least, is_unheard_of)
+            if Share.among(at_node).rate >= own_least:
+                yield Rise(at_node, window, node, before, reference, own_least, is_unheard_of)
 
 
 # From a rise to a sentence.

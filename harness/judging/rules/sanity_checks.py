@@ -112,7 +112,9 @@ def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gat
     seen = {}
     for pattern in system.progress:
         title = " ".join([pattern.kind, *(f"{name}={value!r}" for name, value in pattern.where.items())])
-        seen[title] = sum(pattern.matches(note.kind, note.fields) for own in notes.values() for note in own)
+        seen[title] = sum(
+            pattern.matches(note.kind, note.fields) for node_notes in notes.values() for note in node_notes
+        )
     return Gate("protocol-moved", all(seen.values()), seen)
 
 

@@ -66,7 +66,7 @@ def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
         found = [
             outage
             for outage in found
-            if any(has_lasted(own, facts.recovery) for own in outage.refusals.values())
+            if any(has_lasted(refusals, facts.recovery) for refusals in outage.refusals.values())
         ]
     return [objection_to(facts, facts.after_faults, found)] if found else []
 
@@ -247,7 +247,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     failures = [facts.tracks[worst.kind][node].last_refusals(0, quiet.end) for node in nodes]
     evidence = {
         # The last success may have come before the fault that broke the next attempt.
-        "time": max(stopped, min(own[0].ended for own in failures)),
+        "time": max(stopped, min(at_node[0].ended for at_node in failures)),
         "nodes": nodes,
         "refused": [] if is_silent else kinds,
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),

@@ -267,8 +267,8 @@ def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) 
             f"With these steps the failure showed in {shrunk['failed']} of"
             f" {plural(shrunk['of'], 'fresh run')}."
         )
-    if said := on_ext4(shrunk):
-        yield said
+    if ext4_sentence := on_ext4(shrunk):
+        yield ext4_sentence
     if is_simulated(spec.on):
         yield "This simulated run repeats exactly."
     finding = _finding_of(directory.path.resolve(), system)
@@ -309,13 +309,18 @@ def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
     renamed = paths | {address: f"127.0.0.{number}" for number, address in enumerate(addresses, 1)}
     portable = {}
     for node, start in starts.items():
-        portable[node] = own = json.loads(_replaced(json.dumps(start, ensure_ascii=False), renamed))
-        if "command" in own:
-            variables = [f"{name}={value}" for name, value in own["environment"].items()]
-            own["words"] = [*(["env", *variables] if variables else []), *own["command"]]
-            *own["prepared"], own["shown"] = (
+        portable[node] = portable_start = json.loads(
+            _replaced(json.dumps(start, ensure_ascii=False), renamed)
+        )
+        if "command" in portable_start:
+            variables = [f"{name}={value}" for name, value in portable_start["environment"].items()]
+            portable_start["words"] = [
+                *(["env", *variables] if variables else []),
+                *portable_start["command"],
+            ]
+            *portable_start["prepared"], portable_start["shown"] = (
                 _replaced(shlex.join(words), {WORK: ".", f"{HERE}/..": "."})
-                for words in (*own.get("prepare", ()), own["words"])
+                for words in (*portable_start.get("prepare", ()), portable_start["words"])
             )
     return portable
 

@@ -62,11 +62,16 @@ def fault_steps(
     records: Sequence[FaultRecord], context: Mapping[str, Any], *, until: float | None
 ) -> list[str]:
     """Return a sentence for each fault that began before a second of the run, and one for each series."""
-    told = {fault["id"]: fault for fault in context.get("faults", ())}
+    fault_contexts = {fault["id"]: fault for fault in context.get("faults", ())}
     last_strike = context.get("strike", {}).get("id")
-    began = sorted((record for record in records if record.id in told), key=lambda r: told[r.id]["began"])
-    began = [r for r in began if until is None or told[r.id]["began"] <= until or r.id == last_strike]
-    steps = list(_steps(began, told, last_strike))
+    began = sorted(
+        (record for record in records if record.id in fault_contexts),
+        key=lambda r: fault_contexts[r.id]["began"],
+    )
+    began = [
+        r for r in began if until is None or fault_contexts[r.id]["began"] <= until or r.id == last_strike
+    ]
+    steps = list(_steps(began, fault_contexts, last_strike))
     if len(steps) > MAX_STEPS:
         steps[: -MAX_STEPS + 1] = [f"Inject the first {len(steps) - MAX_STEPS + 1} faults of `plan.json`."]
     return steps
@@ -92,22 +97,26 @@ def trial_steps(trial: Trial) -> Iterator[str]:
         yield f"Then send {sent(afterwards)}."
 
 
-def _steps(records: Sequence[FaultRecord], told: Mapping[str, Any], last_strike: str | None) -> Iterator[str]:
+def _steps(
+    records: Sequence[FaultRecord], fault_contexts: Mapping[str, Any], last_strike: str | None
+) -> Iterator[str]:
     for _, group in groupby(
         records, key=lambda record: record.id == last_strike or record.series or record.id
     ):
         first, *others = group
-        start = told[first.id]["began"]
+        start = fault_contexts[first.id]["began"]
         if not others:
-            yield _sentence(first, told[first.id])
+            yield _sentence(first, fault_contexts[first.id])
             continue
         nodes = listed(sorted({node for record in (first, *others) for node in record.nodes}), "or")
         begin, end = _phrases(first, nodes, "")
         yield f"From {start:.1f} s on, {len(others) + 1} times: {begin}, and {end}."
 
 
-def _sentence(record: FaultRecord, told: Mapping[str, Any]) -> str:
-    begin, end = _phrases(record, listed(record.nodes) if record.nodes else "the nodes", told["effect"])
+def _sentence(record: FaultRecord, fault_context: Mapping[str, Any]) -> str:
+    begin, end = _phrases(
+        record, listed(record.nodes) if record.nodes else "the nodes", fault_context["effect"]
+    )
     moment = ""
     if point := point_of(record):
         call, _, path = point["effect"].partition(" ")
@@ -126,7 +135,7 @@ def _sentence(record: FaultRecord, told: Mapping[str, Any]) -> str:
     lasted = ((record.ended or 0) - (record.began or 0)) / SECOND
     when = "At once" if lasted < AT_ONCE_SECONDS else f"After {lasted:.2f} s"
     ending = f" {when}, {end}." if end and record.ended is not None else ""
-    return f"At {told['began']:.1f} s,{moment} {begin}{details}.{ending}"
+    return f"At {fault_context['began']:.1f} s,{moment} {begin}{details}.{ending}"
 
 
 def _by_hand(name: str) -> tuple[str, ...]:

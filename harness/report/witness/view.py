@@ -187,7 +187,7 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     if all(each.time is not None for each in cited):
         cited.sort(key=lambda each: each.time or 0.0)
     events = [*operations, *cited] or _crash(evidence)
-    faults = [FaultWindow.of(each) for each in context.get("faults", ())]
+    faults = [FaultWindow.from_json(each) for each in context.get("faults", ())]
     known = faults if "faults" in context else None
     where, moment = (
         stall_in_words(evidence["from"] / 1e9, evidence["to"] / 1e9, events, known)

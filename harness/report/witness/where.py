@@ -36,7 +36,7 @@ class FaultWindow(NamedTuple):
     """The nodes that it stopped."""
 
     @classmethod
-    def of(cls, fault: Mapping[str, Any]) -> FaultWindow:
+    def from_json(cls, fault: Mapping[str, Any]) -> FaultWindow:
         """Read an entry of a verdict's `context`."""
         text = f"{fault['fault']} ({fault['effect']})" if fault["effect"] else fault["fault"]
         name, down = printable(fault["fault"]), fault.get("down", ())
@@ -142,17 +142,17 @@ def with_mishaps(where: str, mishaps: Mapping[str, Any], moment: float, nodes: C
         if calm == where
         else "No node had been stopped or cut off, but messages were"
     )
-    told = f"{calm} {opening} {listed(verbs)}"
+    sentence = f"{calm} {opening} {listed(verbs)}"
     recent = [
         each for each in arrived if each["node"] in nodes and each["time"] > until - RECENT_SECONDS * 1e9
     ]
     if not recent:
-        return f"{told}."
+        return f"{sentence}."
     last = max(recent, key=lambda each: (each["time"] >= until - 2_000, each["delay"]))
     delay = last["delay"] / 1e9
     what = f"{'a copy of ' if last['is_copy'] else ''}{last['source']}'s `{last['type']}`"
     return printable(
-        f"{told}: at {clock(last['time'] / 1e9)}, {last['node']} got {what}, {delay:.2g} s late."
+        f"{sentence}: at {clock(last['time'] / 1e9)}, {last['node']} got {what}, {delay:.2g} s late."
     )
 
 

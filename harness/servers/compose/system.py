@@ -185,8 +185,8 @@ def with_services(
         if node.role not in services:
             return {}
         given = services[node.role].keys.get("environment", {})
-        own = {name: value for name, value in given.items() if value is not None}
-        return {"ANTITHESIS_OUTPUT_DIR": node.home, **own, **system.environment(self, node)}
+        stated = {name: value for name, value in given.items() if value is not None}
+        return {"ANTITHESIS_OUTPUT_DIR": node.home, **stated, **system.environment(self, node)}
 
     attributes |= {
         "start": start,

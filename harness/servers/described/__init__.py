@@ -125,13 +125,13 @@ def load_module(path: Path) -> ModuleType:
     for name, task in server.maintenance.items():
         method = _method_name(path, "maintenance", name, methods)
         methods[method] = maintenance(on=task.on, role=task.role)(_method(name, task))
-    for name, own in server.faults.items():
+    for name, declared in server.faults.items():
         method = _method_name(path, "faults", name, methods)
-        methods[method] = fault(role=own.role, stopped=own.stopped, damages=own.damages)(
-            _commanding(method, own.run)
+        methods[method] = fault(role=declared.role, stopped=declared.stopped, damages=declared.damages)(
+            _commanding(method, declared.run)
         )
-        if own.undo is not None:
-            methods[f"undo {method}"] = methods[method].undo(_commanding(method, own.undo))
+        if declared.undo is not None:
+            methods[f"undo {method}"] = methods[method].undo(_commanding(method, declared.undo))
     attributes = {
         "__module__": module.__name__,
         "name": re.sub(r"\W+", "-", path.stem).strip("-") or "server",

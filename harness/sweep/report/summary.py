@@ -130,7 +130,7 @@ def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
     step_width = min(longest_step, max(MIN_STEP_WIDTH, room))
 
     def line(step: str, cells: Sequence[str]) -> str:
-        padded = (cell.ljust(own) for cell, own in zip(cells, widths, strict=True))
+        padded = (cell.ljust(column_width) for cell, column_width in zip(cells, widths, strict=True))
         return GAP.join(
             ["", shorten_step(printable(brief(step)), step_width).ljust(step_width), *padded]
         ).rstrip()

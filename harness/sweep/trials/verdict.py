@@ -41,8 +41,8 @@ def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory)
             missing.append(f"in trial {number}, {trial.operation.f} had no answer: {record.result}")
     if len(records) < len(plan.trials):
         missing.append(f"only {len(records)} of {len(plan.trials)} trials were begun")
-    own = Gate(TRIALS_RAN, held=not missing, observed=missing or f"{len(records)} trials")
-    return [*(gate for gate in gates if gate.gate not in OF_A_LOAD), own]
+    trials_ran = Gate(TRIALS_RAN, held=not missing, observed=missing or f"{len(records)} trials")
+    return [*(gate for gate in gates if gate.gate not in OF_A_LOAD), trials_ran]
 
 
 def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:

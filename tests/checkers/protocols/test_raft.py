@@ -114,10 +114,10 @@ def test_the_verifier_confirms_no_contradiction_between_two_clusters(notes):
 def test_two_leaders_in_one_term_break_election_safety(notes):
     one = notes.elected("n1", 3, [])
     notes.elected("n2", 4, [])
-    other = notes.elected("n3", 3, [])
+    rival = notes.elected("n3", 3, [])
     (violation,) = check(notes).violations
     assert (violation.kind, violation.summary) == ("ES", "n1 and n3 were both elected leader of term 3.")
-    assert cited(violation) == {("n1", one.line), ("n3", other.line)}
+    assert cited(violation) == {("n1", one.line), ("n3", rival.line)}
 
 
 def test_a_role_note_is_a_claim_to_lead_too(notes):
@@ -139,11 +139,11 @@ def test_a_voter_who_voted_twice_is_named_in_the_story(notes):
 def test_votes_for_two_candidates_in_one_term_break_election_safety_though_one_was_elected(notes):
     one = notes.add("n2", "voted", term=3, **{"for": "n1"})
     notes.started("n2")
-    other = notes.add("n2", "voted", term=3, **{"for": "n3"})
+    second_vote = notes.add("n2", "voted", term=3, **{"for": "n3"})
     notes.elected("n1", 3, [])
     (violation,) = check(notes).violations
     assert (violation.kind, violation.summary) == ("ES", "n2 voted for n1 and for n3 in term 3.")
-    assert cited(violation) == {("n2", one.line), ("n2", other.line)}
+    assert cited(violation) == {("n2", one.line), ("n2", second_vote.line)}
 
 
 def test_votes_in_other_terms_of_other_servers_or_for_the_same_candidate_are_no_second_ones(notes):
@@ -387,7 +387,9 @@ def test_kinds_of_notes_that_are_not_in_the_vocabulary_are_skipped(notes):
 @pytest.mark.parametrize("kind", ["ES", "LM", "LC", "SMS"])
 def test_notes_that_agree_certify_no_violation(notes, kind):
     sound_run(notes)
-    lines = [{"node": node, "line": note.line} for node, own in notes.nodes.items() for note in own]
+    lines = [
+        {"node": node, "line": note.line} for node, node_notes in notes.nodes.items() for note in node_notes
+    ]
     verification = verify_notes({"kind": "invariant", "violation": kind, "notes": lines}, notes.nodes)
     assert verification.holds is False
     assert f"do not violate {NAMES[kind]}" in verification.reason
@@ -438,7 +440,7 @@ def test_the_verifier_finds_by_itself_what_would_make_held_a_lie(notes, break_it
     certificate = {
         "kind": "invariants-held",
         "checker": "raft",
-        "notes": {node: len(own) for node, own in notes.nodes.items()},
+        "notes": {node: len(node_notes) for node, node_notes in notes.nodes.items()},
         "leaders": {"n1": [1], "n2": [2]},
     }
     verification = verify_notes(certificate, notes.nodes)

@@ -261,10 +261,10 @@ def test_tuples_say_what_lists_say_to_the_checker_and_to_the_verifier(notes):
     notes.appended("n1", [A, OTHER])
     notes.applied("n2", [A, OTHER])
     lists = notes.check()
-    for node, own in notes.nodes.items():
+    for node, node_notes in notes.nodes.items():
         notes.nodes[node] = [
             note._replace(fields={name: as_tuples(value) for name, value in note.fields.items()})
-            for note in own
+            for note in node_notes
         ]
     assert notes.check() == lists
     assert notes.kinds() == ["LM", "LC", "SMS"]
@@ -288,7 +288,7 @@ def test_the_verifier_finds_by_itself_what_a_snapshot_contradicts(notes, break_i
     certificate = {
         "kind": "invariants-held",
         "checker": "raft",
-        "notes": {node: len(own) for node, own in notes.nodes.items()},
+        "notes": {node: len(node_notes) for node, node_notes in notes.nodes.items()},
         "leaders": {"n1": [1], "n2": [3]},
     }
     verification = verify_notes(certificate, notes.nodes)

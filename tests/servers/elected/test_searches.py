@@ -81,9 +81,9 @@ def test_a_run_with_a_crash_and_lost_data_reports_both(tmp_path):
     faults = plan(tmp_path, {"fault": "compact", "at": 2, "for": 0.1}, duration=20)
     verdict = verdict_of(tmp_path, "run", "Compacting", "crashes-and-forgets", "--plan", faults)
     assert [check["valid"] for check in verdict["checks"]].count(False) == 2
-    told = " ".join(splitbrain("check", verdict["run"], folder=tmp_path).stdout.split())
-    assert "the snapshot is whole" in told
-    assert "lost" in told
+    printed = " ".join(splitbrain("check", verdict["run"], folder=tmp_path).stdout.split())
+    assert "the snapshot is whole" in printed
+    assert "lost" in printed
 
 
 def test_without_leads_a_follower_that_refuses_gets_advice(tmp_path):
