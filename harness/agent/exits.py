@@ -40,6 +40,7 @@ _OF_A_STACK = re.compile(
 """Frames, their headings, and lines without a word."""
 _FATAL, _TIME = re.compile(r"\b(CRITICAL|FATAL)\b"), re.compile(r"\S.{0,20}\d\d:\d\d:\d\d")
 _GROUP_FRAME = re.compile(r"^ +(\+-.*-$\n?|\| )", re.MULTILINE)
+_ERLANG_LOG = re.compile(r"\S+ \S+ \[error\] <[\d.]+> (.*)")
 _ADVICE = re.compile(r"\b(HINT|DETAIL):  ")
 """PostgreSQL adds such lines after the one that says what is wrong."""
 _CRASH = re.compile(
@@ -86,6 +87,7 @@ def excerpt(log: str) -> list[str]:
     log = without_colours(log)
     # Python draws a frame around the tracebacks of a task group. Without it, they read like any other.
     lines = (_GROUP_FRAME.sub("", log) if "+ Exception Group Traceback" in log else log).splitlines()
+    lines = _without_logged_copies(lines)
     causes = [at for at, line in enumerate(lines) if is_cause(line)]
     traceback = _last_traceback(lines)
     if traceback is not None and (not causes or traceback > causes[-1]):
@@ -108,6 +110,14 @@ def excerpt(log: str) -> list[str]:
     if lines[first].startswith(BACKTRACE) and (sentence := last_sentence(lines[: first + 1])) is not None:
         return [lines[sentence], *lines[first : last + STACK_LINES]]  # the stack is ours, and says only where
     return lines[first : last + STACK_LINES]
+
+
+def _without_logged_copies(lines: list[str]) -> list[str]:
+    """Keep one copy of a failed boot. RabbitMQ both prints and logs it, and the two mingle by chance."""
+    printed = set(lines)
+    if "BOOT FAILED" not in printed:
+        return lines
+    return [line for line in lines if not ((logged := _ERLANG_LOG.match(line)) and logged[1] in printed)]
 
 
 def _words_among(lines: Sequence[str]) -> int:

@@ -37,6 +37,8 @@ _TRAMPOLINE = re.compile(r"__restore_rt|<signal handler called>|__kernel_rt_sigr
 _UNNAMED_IN_LIBC = re.compile(r"/lib(c|pthread)[.-][\w.]*\(\+0x")
 _HANDLER = re.compile(r"sig(nal|segv|abrt)|segv|crash|fatal|(stack|back)_?trace", re.IGNORECASE)
 _LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
+_REST_OF_PREFIX = re.compile(r"^(?:(?:[A-Z]{2,5} |[+-]\d+ )?\[\d+\]:?|\S+ \S+ \[\w+\] <[\d.]+>) +")
+"""A time zone and a process ID, as PostgreSQL and Erlang log them. Stored IDs were made with them."""
 LAST_LINES = 12
 """An error further up in the log is one that the program has survived."""
 _ERROR_LEVEL = re.compile(
@@ -59,9 +61,14 @@ class Cause(NamedTuple):
     frames: tuple[str, ...]
 
     @property
+    def plain_message(self) -> str:
+        """The message without what the logger put before it."""
+        return _REST_OF_PREFIX.sub("", self.message)
+
+    @property
     def title(self) -> str:
         """The cause as the title of a bug report."""
-        return f"{self.message} in {self.frames[0]}" if self.frames else self.message
+        return f"{self.plain_message} in {self.frames[0]}" if self.frames else self.plain_message
 
     @property
     def shape(self) -> str:

@@ -32,7 +32,16 @@ from typing import TYPE_CHECKING, Any
 from ..compat.findings import current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
-from .titles import best_title, capitalized, has_repeated_value, is_alone, title_of
+from .titles import (
+    CLIENTS_SAW,
+    INTERNAL,
+    UNNOTICED,
+    best_title,
+    capitalized,
+    has_repeated_value,
+    is_alone,
+    title_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -45,7 +54,11 @@ _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER
 REPEATED = "repeated"
 OUTAGES = ("LIVE", "UNREADABLE")
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
-"""Signatures that are one finding: which operation meets a lost write, and what it finds, is chance."""
+"""Signatures that are one finding: which operation meets a lost write, and what it finds, is chance.
+
+One power cut leaves a young key empty and an older key with an old value. So two bugs that differ only in
+that share a finding, until shrinking shows that they need different faults.
+"""
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first."""
 CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
@@ -142,8 +155,10 @@ def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
     title = best_title(title_of(found) for found in same_kind if _untitled("", found).shape == shape)
     if SIGNATURE in violation.get("evidence", {}) or _distance(violation)[0] >= IN_HISTORY:
         return title
-    seen_by_clients = best_title(title_of(found) for found in violations if _distance(found)[0] == IN_HISTORY)
-    return f"{title}; {seen_by_clients}" if seen_by_clients else title
+    for distance in (IN_HISTORY, OUTAGE):
+        if seen := best_title(title_of(found) for found in violations if _distance(found)[0] == distance):
+            return f"{title}{CLIENTS_SAW}{seen}"
+    return title + UNNOTICED if violation["kind"] in INTERNAL else title
 
 
 def blamed_in(shape: str) -> str:

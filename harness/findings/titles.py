@@ -23,19 +23,22 @@ if TYPE_CHECKING:
 SYMPTOM = "symptom"
 LOST_WRITE, STALE_READ, MISSED_WRITE = "lost write", "stale read", "stale read or lost write"
 UNWRITTEN = "read of a value that nobody wrote"
-NO_ORDER = "answers that fit no order"
+NO_ORDER = "answers that contradict each other"
 NEEDS = " after "
+CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
+INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY")
+"""Kinds of violation inside a protocol, which clients need not notice."""
 READS = ("read", "get")
 OF_REGISTERS = frozenset({*READS, "write", "put", "append", "cas", "delete"})
 MAX_MESSAGE_CHARACTERS = 70
 _MODULES = re.compile(r"^([a-z_]+\.)+(?=[A-Z])")
 """What stands before the name of an exception."""
 BY_KIND = {
-    "AGR": "two different values chosen",
+    "AGR": "nodes decided on different values",
     "ASSERT": "failed assertion",
     "ATOM": "transaction not atomic",
     "BALANCE": "unbalanced load",
-    "BALLOT": "two values in one ballot",
+    "BALLOT": "two values proposed in one ballot",
     "BOUND": "clock outside its error bound",
     "CAUSAL": "effect dated before its cause",
     "COMMAND": "failed test command",
@@ -48,7 +51,7 @@ BY_KIND = {
     "LC": "committed entry lost",
     "LIN": NO_ORDER,
     "LIVE": "outage",
-    "LM": "diverging logs",
+    "LM": "replicas' logs differ",
     "LOST": "lost request",
     "MONO": "time runs backwards",
     "MUTEX": "two holders of one lock",
@@ -77,9 +80,15 @@ def best_title(titles: Iterable[str]) -> str:
     """Return the title for several witnesses or runs of one finding: the commonest of those that say most."""
     counts = Counter(titles)
 
-    def merit(title: str) -> tuple[bool, bool, bool, int]:
-        symptom = title.partition(NEEDS)[0]
-        return NEEDS in title, symptom != NO_ORDER, symptom != MISSED_WRITE, counts[title]
+    def merit(title: str) -> tuple[bool, bool, bool, bool, int]:
+        symptom = title.partition(NEEDS)[0].rpartition(CLIENTS_SAW)[2]
+        return (
+            NEEDS in title,
+            CLIENTS_SAW in title,
+            symptom != NO_ORDER,
+            symptom != MISSED_WRITE,
+            counts[title],
+        )
 
     return max(counts, key=merit, default="")
 
@@ -102,9 +111,10 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
 
 def _crash(evidence: Mapping[str, Any]) -> str:
     cause = cause_of(str(evidence.get("status", "")), without_colours(str(evidence.get("log", ""))))
-    if cause.frames:
+    # Every Erlang application that can't start ends in that module.
+    if cause.frames and not cause.frames[0].startswith("application_master:"):
         return f"crash in {cause.frames[0]}"
-    message = _MODULES.sub("", cause.message.strip("-=#> "))
+    message = _MODULES.sub("", cause.plain_message.strip("-=#> "))
     message = shorten(message, MAX_MESSAGE_CHARACTERS, placeholder="…")
     return message and f"crash ({message})"
 

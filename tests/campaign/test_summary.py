@@ -189,7 +189,7 @@ def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(c
     summary = conclude(LOST, {**VALID, "faults": tuple(f"fault-{number}" for number in range(20))})
     verdict, evidence, limits, commands = render_campaign(summary, width=100).split("\n\n")
     assert verdict.startswith("INVALID  1 finding needs attention")
-    assert evidence.startswith(f"Committed entry lost\n    {LOST_ID}")
+    assert evidence.startswith(f"Committed entry lost; no effect on clients was found\n    {LOST_ID}")
     assert "kinds of fault" in limits
     assert commands.startswith(f"report: {summary['folder']}/report.html\nnext:   splitbrain findings")
     assert "fault-19 1" in render_campaign(summary, width=1000, verbose=True)

@@ -218,3 +218,19 @@ def test_the_frames_of_a_signal_handler_are_left_out(innermost, frames):
         ["db: a.c:1: append: Assertion `0' failed.", *(f"{frame}+0x1a)[0x7f]" for frame in stack)]
     )
     assert cause_of("signal 6 (SIGABRT)", log).frames == frames
+
+
+def test_a_failed_boot_has_one_name_wherever_its_logged_copy_interrupts_it():
+    prefix = "2026-01-01 10:00:00.1+00:00 [error] <0.209.0> "
+    printed = ["BOOT FAILED", "===========", "error:badarg", *["    rabbit:start/2, line 936"] * 15]
+    logged = [prefix + line for line in printed]
+    end = [f"{prefix}exception exit: badarg", f"{prefix}in function  application_master:init/3"]
+    logs = ("\n".join([*printed[:at], *logged, *printed[at:], *end]) for at in range(len(printed) + 1))
+    (log,) = {"\n".join(excerpt(log)) for log in logs}
+    crash = {"kind": "CRASH", "evidence": {"status": "exit status 1", "log": log}}
+    assert fingerprint("rabbitmq", [crash]).title == "crash (BOOT FAILED: error:badarg)"
+
+
+def test_a_title_has_no_time_zone_or_process_id_but_the_shape_of_stored_ids_stays():
+    found = cause_of("exit status 1", "2026-01-01 10:00:00.169 UTC [30620] FATAL: no lock file")
+    assert (found.title, found.shape) == ("FATAL: no lock file", "UTC [_] FATAL: no lock file")

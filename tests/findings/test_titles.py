@@ -7,7 +7,7 @@ import pytest
 from splitbrain.checkers.decide import check_history
 from splitbrain.compat.findings import as_stale_read, current_id
 from splitbrain.findings.fingerprint import fingerprint, title_of_run
-from splitbrain.findings.titles import BY_KIND, title_of
+from splitbrain.findings.titles import BY_KIND, best_title, title_of
 from splitbrain.histories import build_history
 from splitbrain.judging.symptoms import with_symptoms
 from splitbrain.plugins import registry
@@ -106,3 +106,14 @@ def test_a_crash_does_not_hide_lost_data():
 def test_the_witness_with_ordinary_values_is_shown():
     huge, plain = violation(f"write {2**62}, write 2, read {2**62}"), violation(LOST)
     assert clearest_first([huge, plain]) == [plain, huge]
+
+
+def test_the_title_of_a_broken_protocol_says_what_clients_saw_in_any_of_its_runs():
+    leaders = {"kind": "ES", "evidence": {"term": 2, "notes": [{"kind": "elected"}]}}
+    unnoticed, outage, lost = (
+        fingerprint("raft", [leaders, *effects]).title
+        for effects in ([], [{"kind": "LIVE"}], [violation(LOST)])
+    )
+    assert unnoticed == "two leaders in term 2; no effect on clients was found"
+    assert outage == "two leaders in term 2; clients saw: outage"
+    assert best_title([unnoticed, unnoticed, lost]) == "two leaders in term 2; clients saw: lost write"
