@@ -48,6 +48,7 @@ MAX_LINES = 30
 MAX_OTHER_KINDS = 2
 MAX_REMARKS = 3
 UNTESTED = re.compile("[Nn]ot (tested|checked)")
+LIMITS_A_FILES_PASS = re.compile(rf"{UNTESTED.pattern}|^This pass rests on|^line |skipped|dropped|timeout")
 MAX_LISTED_VIOLATIONS = 20
 LOW_SENSITIVITY_SHARE = 0.5
 """A smaller share of caught bugs limits a valid verdict."""
@@ -335,7 +336,8 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
 def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
     """Show the remarks that rank highest (`judging/remarks/ranking.py`), and count the rest.
 
-    A pass never hides what it has not tested. The remarks on a file say how it was read, so all are shown.
+    A pass never hides what it has not tested. Of a file's remarks the last rank highest: those of the
+    check follow those on how the file was read.
     """
     asides = () if verbose or verdict.get("valid") == "unknown" else verdict.get("asides", ())
     counts = Counter(
@@ -345,6 +347,12 @@ def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterat
     if "run" in verdict and not verbose:
         untested = [text for text in counts if verdict.get("valid") is True and UNTESTED.search(text)]
         shown = [text for text in counts if text not in untested][:MAX_REMARKS] + untested
+    elif "file" in verdict and not verbose:
+        limits = [
+            text for text in counts if verdict.get("valid") is True and LIMITS_A_FILES_PASS.search(text)
+        ]
+        highest = [text for text in counts if text not in limits][-MAX_REMARKS:]
+        shown = [text for text in counts if text in limits or text in highest]
     for text in shown:
         yield from wrap(text + f" ({counts[text]:,} times)" * (counts[text] > 1), width, "remark: ", GAP)
     if hidden := len(counts) - len(shown):

@@ -255,3 +255,11 @@ def test_a_run_shows_three_remarks_and_a_pass_all_that_it_has_not_tested():
         "--verbose shows 2 more remarks.",
     ]
     assert render_verdict(verdict, verbose=True).count("remark: ") == 6
+
+
+@pytest.mark.parametrize(("valid", "limits"), [(True, ["2 lines were skipped"]), (False, [])])
+def test_a_file_shows_its_last_three_remarks_and_a_pass_all_that_it_left_out(valid, limits):
+    verdict = {"valid": valid, "file": "h.log", "remarks": ["2 lines were skipped", *"ABCDE"]}
+    lines = render_verdict(verdict).splitlines()
+    assert [line.partition("remark: ")[2] for line in lines if "remark: " in line] == [*limits, *"CDE"]
+    assert render_verdict(verdict, verbose=True).count("remark: ") == 6
