@@ -57,7 +57,7 @@ EXCLUDED = {
 """The levels that need no order of writes, the strongest first, with the anomalies that each excludes."""
 UNTESTED = "No operation completed with ok, so nothing was tested."
 UNCONFIRMED = "The proof involves too many transactions to be double-checked right away."
-OVERRULED = "The inferred dependencies wrongly refuted the history. Please report this bug."
+OVERRULED = "A fast check reported a violation that a second check disproved. Please report this bug."
 SOLVER_MISSING = (
     "Transactions wrote keys that they had not read, so a SAT solver must find the order of writes: "
     "install the extra `solver`, or pip install python-sat."

@@ -65,7 +65,8 @@ EASY_MAX_CALLS = 12
 """A key of so few calls is never put off."""
 UNCONFIRMED = "The proof involves too many operations to be confirmed by a second algorithm."
 OVERRULED = (
-    "The algorithm {} wrongly refuted a key, so the general search decided it. Please report this bug."
+    "The algorithm {} reported a violation that a second algorithm disproved. The verdict is that of the "
+    "second. Please report this bug."
 )
 WITHOUT_VERSIONS = (
     "The recorded versions were not checked, because values repeat or --nil-reads or --method is set: "

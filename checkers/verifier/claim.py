@@ -218,7 +218,7 @@ def refuted_key(
         RejectedError: it names no key of the history.
     """
     if "key" not in certificate:
-        raise RejectedError("The certificate does not name the `key` that it refutes.")
+        raise RejectedError("The certificate does not name the `key` that has the violation.")
     shown, key = show(certificate["key"]), identity(certificate["key"])
     if not claim.keyed and certificate["key"] is not None:
         raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")

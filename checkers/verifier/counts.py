@@ -142,7 +142,7 @@ def _completed(tasks: Mapping[int, Task], position: Any, *kinds: str) -> Task:
 
 def _refuted(claim: Claim, tasks: Mapping[int, Task], found: str, *, holds: bool) -> Verification:
     if not holds:
-        raise RejectedError(f"Nothing is refuted: {found}.")
+        raise RejectedError(f"The certificate proves no violation: {found}.")
     return Verification(
         holds=True, reason=f"The history is not linearizable: {found}. {claim}", checked=len(tasks)
     )

@@ -118,7 +118,7 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
                     " though operations waited."
                 )
     if not total:
-        raise RejectedError("No operation was served in any healthy span, so nothing was tested.")
+        raise RejectedError("No operation was served while enough nodes were healthy, so nothing was tested.")
     return Verification(
         holds=True,
         reason=(

@@ -97,7 +97,7 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
         why = _too_costly(kept_ones, *_cost_and_worth(claim, certificate, tasks, held, budget))
     elif (order := exhaust(tasks, held, budget)) is not None:
         example = f", for instance {', '.join(map(str, order))}" if 0 < len(order) <= MAX_SHOWN_ORDER else ""
-        raise RejectedError(f"Nothing is refuted: {kept_ones} {has} a legal order{example}.")
+        raise RejectedError(f"The certificate proves no violation: {kept_ones} {has} a legal order{example}.")
     return Verification(
         holds=True,
         reason=f"The history is not linearizable: {len(tasks)} of its {len(operations)}"
@@ -126,7 +126,8 @@ def _too_costly(named: str, cost: int | None, worth: int) -> str:
     # A real order uses each optional operation at most once, so it can't cost more than all prices together.
     if cost <= worth:
         raise RejectedError(
-            f"Nothing is refuted: an order of {named} costs {show(cost)}, which is not more than all prices"
+            f"The certificate proves no violation: an order of {named} costs {show(cost)}, which is not "
+            "more than all prices"
             f" together, {show(worth)}."
         )
     return f": any order would cost at least {show(cost)}, and all prices together are {show(worth)}"
@@ -151,7 +152,8 @@ def _prices(certificate: Mapping[str, Any], tasks: Sequence[Task]) -> dict[int, 
         # A price on any other operation would never be paid by the walk, and has no place in the proof.
         if position not in optional:
             raise RejectedError(
-                f"Position {show(position)} has a price, but no indeterminate operation was kept there."
+                f"Position {show(position)} is in the certificate's `prices`, which may list only its "
+                "operations whose outcome is unknown."
             )
         if position in prices:
             raise RejectedError(
@@ -191,7 +193,8 @@ def _remaining(
         whole = task(claim, operation)
         if window.forgets(whole):
             raise RejectedError(
-                f"The certificate keeps {describe(operation)}, which `past` or `future` excludes."
+                f"The certificate keeps {describe(operation)}, which lies outside the part of the history "
+                "that it covers (from `past` to `future`)."
             )
         # It may lie on the far side of the cut, so its result proves nothing about this side.
         if window.makes_optional(whole) and entry["as"] == "kept":

@@ -78,7 +78,7 @@ def verify_shortfall(certificate: Mapping[str, Any], history: History, budget: B
         f" most {supply}"
     )
     if shortfall <= supply:
-        raise RejectedError(f"Nothing is refuted: {found}.")
+        raise RejectedError(f"The certificate proves no violation: {found}.")
     return Verification(
         holds=True, reason=f"The history is not linearizable: {found}. {claim}", checked=len(tasks)
     )

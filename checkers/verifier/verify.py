@@ -98,7 +98,8 @@ def verify(certificate: Mapping[str, Any], history: History, budget: Budget | No
             return OF_RUNS[kind](certificate, RunEvidence({}, list(history)), budget)
         if kind not in OF_HISTORIES:
             raise RejectedError(
-                f"A certificate of kind {kind} is checked against the notes of a run, not against a history."
+                f"A certificate of kind {kind} is checked against the notes of a run (the events that its "
+                "nodes reported), not against a history."
             )
         return OF_HISTORIES[kind](current_certificate(certificate), history, budget)
 

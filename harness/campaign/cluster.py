@@ -186,7 +186,7 @@ class DaskCluster:
                 again += [number for number in task.numbers if lost[number] < MAX_LOST_WORKERS]
                 for number in task.numbers:
                     if lost[number] == MAX_LOST_WORKERS:
-                        why = f"{MAX_LOST_WORKERS} workers in turn were lost during this run."
+                        why = f"{MAX_LOST_WORKERS} Dask workers in turn were lost during this run."
                         yield self._runs.begun(number, why)
 
     def _unpack(self, done: Done) -> RunResult:

@@ -81,7 +81,10 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
                 journal.append(replace(run, where=(where := place_of(campaign, run))))
             else:
                 where = f"{run.system}/{directory.path.name}-replay"
-                reason = "The failure occurred in a replay that was then interrupted."
+                reason = (
+                    "This failure occurred while an earlier finding was replayed. That replay was "
+                    "interrupted."
+                )
                 record_nights(store, _nights(replace(run, where=where), campaign, run.started, reason))
             move_to(directory, store, where)
     shutil.rmtree(work, ignore_errors=True)

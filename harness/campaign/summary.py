@@ -46,7 +46,7 @@ OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 MAX_LISTED_RUNS = 5
 """Maximum number of runs that could not be carried out and are listed individually."""
 MAX_LISTED_OUTAGES = 3
-GONE = "{} failed, but can't be matched with a finding: the files were removed from the store."
+GONE = "{} failed, but the details are lost: the files were removed from the store."
 
 
 class TestCounts:
@@ -103,8 +103,8 @@ class TestCounts:
         if test.canary:
             if not self.outcomes["invalid"]:
                 yield Doubt(
-                    f"The canary {name} with the seeded bug {bugs} was not detected in {runs} runs, so this "
-                    "campaign might not have found anything."
+                    f"The canary, a bug ({bugs}) planted in {name} to test the campaign, was not detected "
+                    f"in {runs} runs, so this campaign may have missed real bugs too."
                 )
             return
         if not runs:
@@ -227,7 +227,8 @@ def _conclude(
     excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
     if others := sorted(excused - {each.finding.kind for each in found}):
         about_expected += (
-            f" The runs of the known findings also had {', '.join(others)}. That doesn't fail the campaign "
+            " The runs that failed with a known finding also had violations of the kind "
+            f"{', '.join(others)}. That doesn't fail the campaign "
             "either, although it may be another bug."
         )
     failing = len({number for each in wanting for number in each.numbers})
@@ -235,7 +236,7 @@ def _conclude(
         Counter("overdue" if each.finding.state == "overdue" else each.night.change for each in wanting)
     )
     replays = sum(each.night.where is not None and bool(each.night.showed) for each in wanting)
-    also = f", and {plural(replays, 'replay')}" if replays else ""
+    also = f", and so did {plural(replays, 'replay')} of earlier failures" if replays else ""
     found_words = "finding needs" if len(wanting) == 1 else "findings need"
     summary = summary_of(
         runs,

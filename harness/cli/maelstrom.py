@@ -77,7 +77,9 @@ def maelstrom() -> None:
     metavar="N",
     help="How many times to run the test. Stops at the first run that fails.",
 )
-@click.option("--log-stderr", is_flag=True, expose_value=False, help="Ignored: logs are always kept.")
+@click.option(
+    "--log-stderr", is_flag=True, expose_value=False, help="This option is ignored: logs are always kept."
+)
 @click.option("--log-net-send", "--log-net-recv", is_flag=True, expose_value=False, help="Ignored.")
 @click.option(
     "--require", metavar="LIST", help='Bounds, such as "messages-per-operation<=30,stable-max<=1s".'

@@ -81,7 +81,8 @@ def _violation(refusals: Sequence[Attempt]) -> Violation:
     first, last = refusals[0], refusals[-1]
     summary = (
         f"{first.node} did not recover, unlike other nodes: no {first.kind} succeeded there after "
-        f"{seconds(first.invoked)}. {len(refusals):,} were tried in {seconds(last.ended - first.invoked)} "
+        f"{seconds(first.invoked)}. {len(refusals):,} attempts failed over "
+        f"{seconds(last.ended - first.invoked)} "
         "while it was up and connected."
     )
     errors = commonest_errors(attempt.error for attempt in refusals)

@@ -130,8 +130,8 @@ class Regression:
         passed = self.sentence
         if any(check.valid is not True for check in self.passed_checks):
             passed += (
-                " Some other checks could not be decided on runs this small, but they had no part in the "
-                "failure."
+                " These runs were too small for some other checks, which have nothing to do with the "
+                "recorded failure."
             )
         # A larger run would not mend a property that raised.
         raised = [

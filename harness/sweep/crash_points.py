@@ -253,8 +253,9 @@ class DiskSteps(Steps):
         steps = {(one.group, one.step) for one in experiments if one.group != CONTROL}
         missed = {(one.group, one.step) for one in experiments if one.result is not Result.OK}
         return (
-            f"{len(steps - missed):,} of {counted(len(steps), 'crash point')} were struck. "
-            f"They are the calls of {WATCH_SECONDS:g} s of load, of each maintenance task and of one restart."
+            f"{len(steps - missed):,} of {counted(len(steps), 'crash point')} were hit by a fault. They are "
+            f"the disk calls seen during {WATCH_SECONDS:g} s of load, of each maintenance task and of one "
+            "restart."
         )
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:

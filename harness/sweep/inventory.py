@@ -196,7 +196,8 @@ class Inventory:
             if status is Status.UNSWEPT:
                 yield (
                     f"`{kind.request}` may write, and was not swept: it came too seldom, too late, or only "
-                    "from a rival. Let an operation cause it every time and at once, or name its set-up in "
+                    "from a competing operation. Let an operation cause it every time and at once, or name "
+                    "its set-up in "
                     "`sweeps`."
                 )
             elif status is Status.LONG_LOOP:

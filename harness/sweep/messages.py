@@ -208,7 +208,8 @@ class MessageSteps(Steps):
                 yield f"No message of {name} was seen, so the sweep injected no fault into that operation."
             elif refusal := self._survey.refusal_of(name):
                 yield (
-                    f"{name} {refusal}, so perhaps only its refusal was swept. In the adapter's `sweeps`, "
+                    f"{name} {refusal}, so faults may never have hit it while it did real work. In the "
+                    "adapter's `sweeps`, "
                     "name the operations that have to run before it."
                 )
         if all([step.point.asker for step in scenario.steps] == [CLIENTS] for scenario in scenarios):
@@ -331,11 +332,13 @@ class MessageSteps(Steps):
             max((one.calls_on_a_key for one in passed), default=0),
         )
         sentence = (
-            f"{statuses.count(Status.STRUCK):,} of {counted(kinds, 'kind')} of message were struck, "
+            f"{statuses.count(Status.STRUCK):,} of {counted(kinds, 'kind')} of message were hit by a fault, "
             f"with at most {counted(calls, 'call')} on a key."
         )
         if others := statuses.count(Status.AT_REST):
-            sentence += f" Not struck: {counted(others, 'kind')} that the cluster also sends by itself."
+            sentence += (
+                f" No fault was injected at {counted(others, 'kind')} that the cluster also sends by itself."
+            )
         return sentence
 
 

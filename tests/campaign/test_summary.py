@@ -85,7 +85,11 @@ def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
 
 def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
     summary = conclude(BOTH, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
-    assert (summary["exit_code"], ("The runs of the known findings also had LIVE") in summary["reason"]) == (
+    assert (
+        summary["exit_code"],
+        ("The runs that failed with a known finding also had violations of the kind LIVE")
+        in summary["reason"],
+    ) == (
         0,
         True,
     )

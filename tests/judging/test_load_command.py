@@ -28,8 +28,8 @@ def test_the_load_has_to_pass_again_within_the_startup_of_the_slowest_service():
     assert outcome(judge_service(story(5, 35.5))) == "did-not-serve?"
     (violation,) = judge_service(story(5, 36))
     assert violation.summary == (
-        "The project did not recover: no run of the load passed after 5.0 s. 60 failed in 30.0 s without a "
-        "fault."
+        "The project did not recover: no run of the load passed after 5.0 s. 60 attempts failed over 30.0 s "
+        "in which no fault was active."
     )
     assert violation.evidence["time"] == ns(5.5)
 

@@ -25,8 +25,9 @@ def all_dead(until=20):
 def test_a_node_that_never_serves_again_is_named_although_others_serve():
     (violation,) = judge_service(facts(dead()))
     assert violation.summary == (
-        "n2 did not recover, unlike other nodes: no operation succeeded there after 5.0 s. 120 were tried in "
-        "30.0 s without a fault, and the system claims to serve within 4 s."
+        "n2 did not recover, unlike other nodes: no operation succeeded there after 5.0 s. 120 attempts "
+        "failed over "
+        "30.0 s in which no fault was active, although the system claims to recover within 4 s."
     )
     assert violation.evidence == {
         "time": ns(6.5),

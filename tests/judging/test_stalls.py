@@ -51,7 +51,7 @@ def test_a_busy_machine_excuses_no_crash_loop_while_the_other_nodes_serve(status
 def test_an_outage_is_told_by_the_operations_of_the_node_that_can_serve():
     (violation,) = judge_service(facts(FOLLOWERS, asked("n1", 0, 5), asked("n1", 6, 45, "info")))
     assert violation.evidence["nodes"] == ["n1"]
-    assert "156 were tried" in violation.summary
+    assert "156 attempts failed" in violation.summary
 
 
 @pytest.mark.parametrize(("status", "expected"), [("ok", []), ("info", [(["n1"], ["read"])])])

@@ -63,7 +63,7 @@ def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_d
     verdict = retest(read_replay(HERE / f"{name}.json"), bugs=(), seconds=PATIENT).verdict
     told = " ".join(render_verdict(verdict.to_json()).split())
     assert "No node crashed by itself" in told
-    assert ("nothing was tested" in told, "on runs this small" in told) == (not is_decided,) * 2
+    assert ("nothing was tested" in told, "runs were too small" in told) == (not is_decided,) * 2
 
 
 @pytest.mark.slow

@@ -45,7 +45,7 @@ _OF_ONE_VALUE = {
 _OF_SEVERAL = {
     "found-empty": (
         "{last} found nothing, although {shown} must have been present",
-        "So a value was waiting throughout the call that found none.",
+        "So a value was there during the whole call that found none.",
     ),
     "queue-order": (
         "{shown} can't have been removed in the order of their insertion",

@@ -239,7 +239,10 @@ class Explanation:
                 return [never]
             if refused.status == "ok":
                 return [
-                    f"The cas at {refused.place} said that it compared unequal, so it changed nothing.",
+                    (
+                        f"The cas at {refused.place} said that it found another value than it expected, so "
+                        "it changed nothing."
+                    ),
                     never,
                 ]
             failed = f"The {refused.f} at {refused.place} failed: it did not happen"

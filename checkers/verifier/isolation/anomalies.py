@@ -158,7 +158,9 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
     level = read_level(certificate)
     claim, records = read_records(certificate, history, budget)
     if claim.model != "list-append":
-        raise RejectedError(f"Anomalies are re-checked on lists only, not on a {claim.model}.")
+        raise RejectedError(
+            f"A certificate of an anomaly can be verified on lists only, not on a {claim.model}."
+        )
     # At read uncommitted a read may show what never committed, so such elements prove no order.
     lists = Lists(records, budget, dirty_reads=level.rank == 0)
     if certificate.get("edges"):
@@ -170,7 +172,8 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
         for source, target, why in edges:
             if ORDERED.get(why, ANY) > level.order or not _holds(source, target, why, lists):
                 raise RejectedError(
-                    f"The history shows no {why} edge from transaction {source.position} to "
+                    f"The certificate is wrong: the history shows no {why} edge from transaction "
+                    f"{source.position} to "
                     f"{target.position}."
                 )
         about = [source for source, _, _ in edges]
@@ -209,7 +212,9 @@ def _edges(
         ends = named({"transactions": [edge.get("from"), edge.get("to")]}, records)
         found.append((ends[0], ends[1], str(edge["why"])))
     if any(one[1] is not after[0] for one, after in zip(found, [*found[1:], found[0]], strict=True)):
-        raise RejectedError("The certificate's edges do not form a cycle, so they prove no violation.")
+        raise RejectedError(
+            "The dependencies that the certificate lists do not form a cycle, so they prove no violation."
+        )
     return found
 
 

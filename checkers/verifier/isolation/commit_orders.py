@@ -74,7 +74,10 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
             "Each of the certificate's `snapshots` must contain only transactions that precede its own."
         )
     if BASE_LEVELS[level.rank] == "serializable" and snapshots != serial:
-        raise RejectedError("In a serial order each snapshot must contain all earlier transactions.")
+        raise RejectedError(
+            "The certificate claims a serial order, so each snapshot in it must contain all earlier "
+            "transactions."
+        )
     if level.order != ANY:
         _keep_order(ordered, snapshots, by_process=level.order == SESSION)
     objects: dict[Hashable, _Object] = {}
@@ -140,7 +143,8 @@ def _replay(
     """Run a transaction on its snapshot, and commit what it wrote."""
     if any(step.found == objects[step.register].at(snapshot, ()) for step in record.unequal):
         raise RejectedError(
-            f"The cas at {record.position} was not applied, but in this order it finds the value it expects."
+            f"The cas at {record.position} was not applied, but in the certificate's order it finds the "
+            "value it expects."
         )
     own: dict[Hashable, list[Hashable]] = {}
     for at, step in enumerate(record.steps):
@@ -157,7 +161,7 @@ def _replay(
         elif step.found != (found := held.at(snapshot, mine)):
             read, finds = show(reveal(step.found)), show(reveal(found))
             raise RejectedError(
-                f"Transaction {record.position} read {read}, but in this order it finds {finds}."
+                f"Transaction {record.position} read {read}, but in the certificate's order it finds {finds}."
             )
         elif not mine:
             stated.add(record, at, held.writer(snapshot))

@@ -64,7 +64,8 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
                 group = unplaced.pop(position)
             case _:
                 raise RejectedError(
-                    f"In the certificate's order, the entry {show(step)} names no transaction that is left."
+                    f"In the certificate's order, the entry {show(step)} names no transaction, or one that "
+                    "is in the order already."
                 )
         operation = group.transactions[position]
         ways = group.executions(operation, snapshot) if snapshot in group.snapshots(operation) else ()
@@ -79,7 +80,10 @@ def verify_execution(certificate: Mapping[str, Any], history: History, budget: B
         group.commit(operation, written)
         orders[group].append((operation, snapshot, written))
     if _has_sessions(certificate) and not _keep_sessions([tuple(each) for each in orders.values()], budget):
-        raise RejectedError("The certificate's orders of the keys together contradict a client's own order.")
+        raise RejectedError(
+            "The certificate orders the transactions of each key, but together these orders contradict a "
+            "client's own order."
+        )
     for position, group in unplaced.items():
         if group.transactions[position].status == "ok":
             raise RejectedError(

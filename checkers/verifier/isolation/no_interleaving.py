@@ -64,7 +64,9 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
         for each in () if claim.void(operation) else claim.steps(operation):
             step = each._replace(register=(group, each.register))
             if step.kind not in (*COMPARING, *WRITING):
-                raise RejectedError(f"Only reads, writes and cas are interleaved, not {describe(operation)}.")
+                raise RejectedError(
+                    f"This kind of certificate covers only reads, writes and cas, not {describe(operation)}."
+                )
             if operation.invoke not in named:
                 omitted.append((operation, step))
             elif claim.completed(operation):
@@ -77,7 +79,10 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
     for operation, step in omitted:
         budget.charge(1)
         if not _observes_only(step) and any(_can_observe(other, step) for other in kept):
-            raise RejectedError(f"The certificate leaves out {describe(operation)}, which may be observed.")
+            raise RejectedError(
+                f"The certificate leaves out {describe(operation)}, although its effect may be observed by "
+                "an operation that it lists."
+            )
     initial = {step.register: held_at_first(claim, step.register) for step in kept}
     if _Interleavings(list(sessions.values()), optional, initial).has_legal_one(budget):
         raise RejectedError("The certificate's operations have a legal order, so they prove no violation.")

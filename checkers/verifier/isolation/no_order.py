@@ -196,7 +196,7 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         part.follow(stated)
         if part.has_order():
             raise RejectedError(
-                "The certificate's transactions have a valid commit order, so nothing is refuted."
+                "The certificate's transactions have a valid commit order, so they prove no violation."
             )
     except UnexplainedError as error:
         reason = str(error)
@@ -294,7 +294,9 @@ def _writer(
 def _trace_lists(part: Part, writers: Writers, records: Iterable[TransactionRecord]) -> None:
     """Record the order of appends that all reads show, and what each read in the subset saw and missed."""
     if part.rank == UNCOMMITTED:
-        raise RejectedError("At read uncommitted, a violation on lists is proved by an `anomaly`.")
+        raise RejectedError(
+            "At read uncommitted, a violation on lists needs a certificate of the kind `anomaly`."
+        )
     number = {record.position: each for each, record in enumerate(part.about)}
     appenders = _sole_appenders(part, writers)
     for record in records:

@@ -32,7 +32,10 @@ def _claims(note: NodeNote) -> list[str]:
     shards = note.fields.get("shards")
     if note.kind == "owns" and isinstance(shards, (list, tuple)):
         if not all(isinstance(each, (list, tuple)) and len(each) == 2 for each in shards):
-            raise RejectedError(f"The note {note.line} of {note.node} has shards without their turns.")
+            raise RejectedError(
+                f"The note {note.line} of {note.node} must list each shard with its turn, which counts its "
+                "changes of owner."
+            )
         return [f"shard and turn {list(each)}" for each in shards]
     if note.kind == "took-effect":
         return [f"operation {note.fields.get('msg_id')!r} of {note.fields.get('client')!r}"]

@@ -84,13 +84,14 @@ def check_values_dropped(
     for operation, step in kept:
         if _about(step) in chosen:
             raise RejectedError(
-                f"The certificate drops operations on a value, but keeps {describe(operation)}, which is"
+                f"The certificate leaves out operations on a value, but keeps {describe(operation)}, which is"
                 " about the same value."
             )
     lost = next((operation for operation, step in moves if _about(step) is None), None)
     if lost is not None and _left_over(claim, everything, lasting) - chosen:
         raise RejectedError(
-            f"The certificate drops {describe(lost)}, whose outcome is unknown and which may have taken a"
+            f"The certificate leaves out {describe(lost)}, whose outcome is unknown and which may have "
+            "taken a"
             " value that it keeps."
         )
     return {

@@ -163,7 +163,8 @@ def _register(
     grower = next((operation for operation, step in kept if step.kind == "append"), None)
     if grower is not None and not all(map(_is_text, [held, *written])):
         raise RejectedError(
-            f"The certificate drops operations, but keeps {describe(grower)} and a value to which nothing can"
+            f"The certificate leaves out operations, but keeps {describe(grower)} and a value to which "
+            "nothing can"
             " be appended."
         )
     written += [step.left for _, step in dropped if step.kind in OVERWRITES]
@@ -174,18 +175,20 @@ def _register(
 def _check_mutator(operation: Operation, mutator: Transition, register: Register, budget: Budget) -> None:
     if mutator.kind not in MUTATES:
         raise RejectedError(
-            f"The certificate drops {describe(operation)}, which is neither an observer nor a write."
+            f"The certificate leaves out {describe(operation)}, but only reads and plain writes can be left "
+            "out of a proof."
         )
     for other, step in register.steps:
         budget.spend()
         if step.kind == "unequal":
             raise RejectedError(
-                f"The certificate drops {describe(operation)}, but keeps {describe(other)}, whose result"
+                f"The certificate leaves out {describe(operation)}, but keeps {describe(other)}, whose result"
                 " may depend on it."
             )
         if step.kind in OBSERVES and _has_part_in(mutator, step.found, register):
             raise RejectedError(
-                f"The certificate drops {describe(operation)}, but keeps {describe(other)}, which may have"
+                f"The certificate leaves out {describe(operation)}, but keeps {describe(other)}, which may "
+                "have"
                 " observed it."
             )
 
@@ -244,7 +247,8 @@ def check_adds_dropped(
         reader = readers.get(step.left)
         if reader is not None:
             raise RejectedError(
-                f"The certificate drops {describe(operation)}, but keeps {describe(reader)}, which has that"
+                f"The certificate leaves out {describe(operation)}, but keeps {describe(reader)}, which has "
+                "that"
                 " element, and no earlier add of it."
             )
 

@@ -190,7 +190,10 @@ def counter_bounds(facts: Facts) -> Iterator[Found]:
     for _, ends, each in sorted(events, key=lambda event: event[0]):
         if each.f == "add":
             if shaped(each, each.value, int) < 0:
-                raise RejectedError(f"Operation {each.invoke} adds a negative number, so no bounds hold.")
+                raise RejectedError(
+                    f"Operation {each.invoke} adds a negative number, but this check is for counters that "
+                    "only grow."
+                )
             attempted, acknowledged = (
                 (attempted, acknowledged + each.value) if ends else (attempted + each.value, acknowledged)
             )

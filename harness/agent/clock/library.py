@@ -80,7 +80,8 @@ def fitted_to_kernel(vdso: bytes) -> bytes:
     unknown = UNKNOWN_OFFSET.to_bytes(8, "little")
     if unknown not in vdso:
         raise OSError(
-            "The library for clock faults, as this host's C compiler built it, can't be fitted to the kernel."
+            "Clock faults are not available on this host: its C compiler built a clock library that can't "
+            "be fitted to the kernel."
         )
     return vdso.replace(unknown, _kernel_clock_gettime().to_bytes(8, "little"))
 

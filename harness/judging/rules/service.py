@@ -228,13 +228,14 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         headline = f"{listed(nodes)} did not recover, unlike other nodes: no {what} succeeded there"
     waited = max(attempt.ended for attempt in refusals) - began
     summary = (
-        f"{headline} after {seconds(stopped)}. {len(refusals):,} were tried in {seconds(waited)} without a "
-        f"fault, and the system claims to serve within {facts.system.recovery:g} s."
+        f"{headline} after {seconds(stopped)}. {len(refusals):,} attempts failed over {seconds(waited)} in "
+        f"which no fault was active, although the system claims to recover within {facts.system.recovery:g} "
+        "s."
     )
     if facts.has_load_command:
         summary = (
-            f"{headline} after {seconds(stopped)}. {len(refusals):,} failed in {seconds(waited)} without a "
-            "fault."
+            f"{headline} after {seconds(stopped)}. {len(refusals):,} attempts failed over {seconds(waited)} "
+            "in which no fault was active."
         )
     if not worst.is_proved:
         return Doubt(

@@ -47,7 +47,7 @@ def refuted_only_by(decide, name, seeds, monkeypatch):
     proofs = []
     for history, is_valid in histories(name, seeds):
         result = checked(name, history)
-        assert "wrongly refuted" not in result.reason
+        assert "reported a violation that" not in result.reason
         if result.valid is False:
             assert not is_valid, result.reason
             proofs.append(json.loads(json.dumps(result.certificate)))
@@ -115,7 +115,7 @@ def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
             if name in MERGING:  # elsewhere, repetitions may reach endlessly many states
                 answers.append(verify(window | {"kind": "prices", "prices": []}, history))
             assert [answer.holds for answer in answers] == [False] * len(answers), window
-            searched += "Nothing is refuted" in answers[0].reason
+            searched += "proves no violation" in answers[0].reason
     assert searched > seeds.count / 10
 
 
@@ -131,7 +131,7 @@ def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
             proof = assumed | {"kind": "shortfall", "accounts": ["a"], "change": change, "reads": chain}
             answer = verify(proof, history)
             assert answer.holds is False, proof
-            added_up += "Nothing is refuted" in answer.reason
+            added_up += "proves no violation" in answer.reason
     assert added_up > seeds.count / 10
 
 
@@ -162,9 +162,9 @@ def test_no_count_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
             proofs = [{"kind": "bounds", "earlier": earlier, "later": later} for earlier, later in pairs]
         else:
             alone = [{"kind": "lost-values", "gone": [list(pair)]} for pair in pairs]
-            true = [each for each in alone if "Nothing is refuted" in verify(assumed | each, history).reason]
+            true = [each for each in alone if "proves no violation" in verify(assumed | each, history).reason]
             proofs = [*alone, {"kind": "lost-values", "gone": 2 * [each["gone"][0] for each in true]}]
         for answer in (verify(assumed | proof, history) for proof in proofs):
             assert answer.holds is False, answer
-            counted += "Nothing is refuted" in answer.reason
+            counted += "proves no violation" in answer.reason
     assert counted > seeds.count / 10

@@ -36,7 +36,7 @@ def test_a_fast_algorithm_that_refutes_wrongly_is_overruled(monkeypatch):
     monkeypatch.setattr(revision_answers.Answers, "_see", lambda *_: None)
     result = check_linearizable(history, Etcd)
     assert (result.valid, result.method) == (True, "configurations")
-    assert "revisions wrongly refuted" in result.reason
+    assert "revisions reported a violation that" in result.reason
 
 
 def bank(timeouts, *, off_by=0, key=None):

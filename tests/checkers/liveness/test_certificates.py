@@ -88,7 +88,7 @@ def test_a_false_or_malformed_stall_is_refused(change, complaint):
         ({"spans": [{**PROGRESS["spans"][0], "served": 2}]}, "the history has 1"),
         (
             {"spans": [{**PROGRESS["spans"][0], "start": 3 * SECOND, "served": 0}]},
-            "No operation was served in any healthy span",
+            "No operation was served while enough nodes were healthy",
         ),
     ],
 )

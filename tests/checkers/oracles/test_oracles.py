@@ -91,7 +91,7 @@ def compare(model, seeds):
         truth = oracle.allows(model, history)
         told = "\n".join([f"seed {seed}: {result.reason}", *map(json.dumps, lines)])
         assert result.valid in (truth, "unknown") or (result.valid and not is_exact), told
-        assert "wrongly refuted" not in result.reason, told
+        assert "reported a violation that" not in result.reason, told
         if result.certificate is not None:
             assert verify(json.loads(json.dumps(result.certificate)), history).holds is True, told
         if MODELS[model] in WORKLOADS and result.valid is not True:

@@ -87,8 +87,8 @@ def test_the_cheaper_of_two_that_do_the_same_counts(scarce, priced, written):
         ([{"position": 0, "price": -1}], "not negative"),
         ([{"position": 0, "price": 0.5}], "a whole number"),
         ([{"position": 0, "price": True}], "a whole number"),
-        ([{"position": 1, "price": 1}], "no indeterminate operation was kept"),
-        ([{"position": 77, "price": 1}], "no indeterminate operation was kept"),
+        ([{"position": 1, "price": 1}], "only its operations whose outcome is unknown"),
+        ([{"position": 77, "price": 1}], "only its operations whose outcome is unknown"),
         ([{"position": 0, "price": 1}] * 2, "has two prices"),
     ],
 )
@@ -126,7 +126,7 @@ def test_no_prices_refute_a_valid_history(small_valid, priced):
         prices = {position: rng.randrange(4) for position in crashed if rng.random() < 0.8}
         verification = verify(priced(kept, prices), history)
         assert verification.holds is False, (seed, verification.reason)
-        assert "Nothing is refuted" in verification.reason
+        assert "proves no violation" in verification.reason
 
 
 @pytest.fixture

@@ -42,7 +42,7 @@ def test_a_sub_history_with_a_legal_order_refutes_nothing(stale, refuted_by):
 def test_a_write_that_is_read_must_not_be_dropped(stale, refuted_by):
     verification = verify(refuted_by([2, 8]), stale)
     assert verification.holds is False
-    assert "drops operation 0 (write 1), but keeps operation 8 (read -> 1)" in verification.reason
+    assert "leaves out operation 0 (write 1), but keeps operation 8 (read -> 1)" in verification.reason
 
 
 def test_a_crashed_write_that_is_read_must_not_be_dropped(written, refuted_by):
@@ -51,7 +51,7 @@ def test_a_crashed_write_that_is_read_must_not_be_dropped(written, refuted_by):
     )
     verification = verify(refuted_by([2]), history)
     assert verification.holds is False
-    assert "drops operation 0 (write 1), but keeps operation 2 (read -> 1)" in verification.reason
+    assert "leaves out operation 0 (write 1), but keeps operation 2 (read -> 1)" in verification.reason
 
 
 def test_a_completed_write_must_not_be_dropped_beside_an_unequal_cas(written, refuted_by):
@@ -59,7 +59,8 @@ def test_a_completed_write_must_not_be_dropped_beside_an_unequal_cas(written, re
     verification = verify(refuted_by([0, 4]), history)
     assert verification.holds is False
     assert (
-        "drops operation 2 (write 2), but keeps operation 4 (cas [1, 5], not applied)" in verification.reason
+        "leaves out operation 2 (write 2), but keeps operation 4 (cas [1, 5], not applied)"
+        in verification.reason
     )
 
 
@@ -80,13 +81,13 @@ def test_an_append_may_go_unless_what_it_left_is_read(written, refuted_by):
 
 def test_a_value_that_a_cas_compares_with_is_observed(written, refuted_by):
     history = written(*steps(("write", 1, 1), ("cas", [1, 2], [1, 2])))
-    assert "drops operation 0 (write 1)" in verify(refuted_by([2]), history).reason
-    assert "drops operation 0 (write 1)" in verify(refuted_by([], [2]), history).reason
+    assert "leaves out operation 0 (write 1)" in verify(refuted_by([2]), history).reason
+    assert "leaves out operation 0 (write 1)" in verify(refuted_by([], [2]), history).reason
 
 
 def test_a_deleted_key_that_is_read_as_null_is_observed(written, refuted_by):
     history = written(*steps(("put", 1, 1), ("delete", None, None), ("get", None, None)))
-    assert "drops operation 2 (delete)" in verify(refuted_by([0, 4], model="kv"), history).reason
+    assert "leaves out operation 2 (delete)" in verify(refuted_by([0, 4], model="kv"), history).reason
 
 
 def test_a_crashed_operation_becomes_optional(stale, refuted_by):
@@ -140,7 +141,7 @@ def test_a_transaction_that_is_read_must_not_be_dropped(written, refuted_by):
         )
     )
     assert verify(refuted_by([0, 2, 4], model="multi-register"), history).holds is True
-    assert "drops operation 0" in verify(refuted_by([2, 4], model="multi-register"), history).reason
+    assert "leaves out operation 0" in verify(refuted_by([2, 4], model="multi-register"), history).reason
     assert "have a legal order" in verify(refuted_by([0, 4], model="multi-register"), history).reason
 
 

@@ -68,7 +68,7 @@ def test_an_indeterminate_write_of_the_past_may_take_effect_at_any_time(written,
         (0, "info", "write", 1),
         *((1, *line[1:]) for line in one_by_one(("write", 2, 2), ("read", None, 1))),
     )
-    assert "drops operation 0" in verify(refuted_by([4], past=2), history).reason
+    assert "leaves out operation 0" in verify(refuted_by([4], past=2), history).reason
     assert "have a legal order" in verify(refuted_by([0, 4], past=2), history).reason
 
 
@@ -112,12 +112,12 @@ def test_neither_the_past_nor_its_last_operation_may_be_kept(written, refuted_by
     history = written(*SWAPPED)
     for how in ({"kept": [2, 8]}, {"kept": [8], "crashed": [2]}):
         refused = verify(refuted_by(how["kept"], how.get("crashed", ()), past=past), history)
-        assert "keeps operation 2 (write 2), which `past` or `future` excludes" in refused.reason
+        assert "keeps operation 2 (write 2), which lies outside the part" in refused.reason
 
 
 def test_the_future_may_not_be_kept(written, refuted_by):
     refused = verify(refuted_by([8], future=7), written(*SWAPPED))
-    assert "keeps operation 8 (read -> 1), which `past` or `future` excludes" in refused.reason
+    assert "keeps operation 8 (read -> 1), which lies outside the part" in refused.reason
 
 
 def test_a_null_read_fixes_no_state_where_nil_reads_are_any(written, refuted_by):

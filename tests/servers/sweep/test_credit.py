@@ -111,8 +111,8 @@ def test_a_pass_counts_the_kinds_that_were_struck_and_the_calls_on_a_key(learn):
     for experiment, seen in zip(learned.experiments, learned.attempt(learned.experiments)[0], strict=True):
         experiment.result, experiment.struck_reply = Result.OK, seen.struck_reply
     assert learned.sweep.extent(learned.experiments) == (
-        "1 of 3 kinds of message were struck, with at most 2 calls on a key. "
-        "Not struck: 1 kind that the cluster also sends by itself."
+        "1 of 3 kinds of message were hit by a fault, with at most 2 calls on a key. "
+        "No fault was injected at 1 kind that the cluster also sends by itself."
     )
 
 

@@ -137,7 +137,7 @@ def test_a_write_that_needs_two_earlier_operations_is_swept_after_them(learn):
 
 @pytest.mark.parametrize("answer", [False, "sold out"])
 def test_an_operation_that_is_only_ever_refused_is_a_doubt(learn, answer):
-    assert "only its refusal" in learn(lambda wire, f, key: wire.ask(f"GET {key}") or answer).doubts
+    assert "did real work" in learn(lambda wire, f, key: wire.ask(f"GET {key}") or answer).doubts
 
 
 def test_a_write_of_the_first_operation_is_tried_on_a_new_cluster(learn):
