@@ -3,7 +3,7 @@
     01f1afb   the kinds of faults: `raft-lc-3f9a2c-crash` and `raft-lc-3f9a2c-network` become `raft-lc-3f9a2c`
     0.7.0     whether a real server's stale read found nothing
     0.8.0     the kinds of edges in a witness of LIN, whether a read or a cas missed a write, and the exit
-              status of a crash with a known cause
+              status of a crash with a known cause; whether transactions or single operations showed a symptom
 
 An ID has only digests, so the old shapes are recognised by trying each of them.
 """
@@ -30,6 +30,15 @@ _WITHOUT_A_CAUSE = {
     for shape in ("exit status _", "signal _", *(f"signal _ ({number.name})" for number in signal.Signals))
 }
 MAX_SPELLINGS = 243
+SHAPES_OF_ANOMALIES = {
+    "duplicate-elements": "repeated",
+    **{
+        f"{cycle}-{order}": ""
+        for cycle in ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
+        for order in ("process", "realtime")
+    },
+}
+"""Anomalies of LIN that single operations show too, and their shape there. A search draws the workload."""
 
 
 def current_id(finding: str) -> str:
@@ -67,10 +76,11 @@ def _spellings(name: str) -> list[str]:
 
 @cache
 def _cycles(name: str) -> dict[str, str]:
-    """Return today's digest for that of each set of edges."""
+    """Return today's digest for that of each set of edges, and of each anomaly that has another shape now."""
+    sizes = range(1, len(_EDGES) + 1)
+    shapes = {" ".join(edges): "" for size in sizes for edges in combinations(_EDGES, size)}
     return {
-        symptom_digest(system, "LIN", " ".join(edges)): symptom_digest(system, "LIN", "")
+        symptom_digest(system, "LIN", old): symptom_digest(system, "LIN", new)
         for system in _spellings(name)
-        for count in range(1, len(_EDGES) + 1)
-        for edges in combinations(_EDGES, count)
+        for old, new in (shapes | SHAPES_OF_ANOMALIES).items()
     }

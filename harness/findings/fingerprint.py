@@ -29,7 +29,7 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
-from ..compat.findings import current_id, keeps_its_edges
+from ..compat.findings import SHAPES_OF_ANOMALIES, current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
 from .titles import (
@@ -209,11 +209,11 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
         return " ".join(
             kind for _, same in groupby(each["kind"] for each in notes) for kind in islice(same, 2)
         )
-    if anomaly := evidence.get("anomaly"):
-        return str(anomaly)
+    is_by_proof = violation["kind"] != "LIN" or keeps_its_edges(system)
+    if anomaly := str(evidence.get("anomaly") or ""):
+        return anomaly if is_by_proof else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
     if cycle := evidence.get("circle"):
-        is_by_edges = violation["kind"] != "LIN" or keeps_its_edges(system)
-        return " ".join(sorted({edge["why"] for edge in cycle})) if is_by_edges else ""
+        return " ".join(sorted({edge["why"] for edge in cycle})) if is_by_proof else ""
     return REPEATED if has_repeated_value(evidence) else ""
 
 

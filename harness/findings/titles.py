@@ -137,7 +137,7 @@ def _wrong_answer(evidence: Mapping[str, Any]) -> str:
         return ""
     if blamed.get("f") in READS and is_alone(evidence):
         return UNWRITTEN
-    return f"wrong answer to {blamed.get('f')}"
+    return f"wrong answer to the operation {blamed.get('f')}"
 
 
 def _blamed(evidence: Mapping[str, Any]) -> Mapping[str, Any] | None:

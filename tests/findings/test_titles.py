@@ -117,3 +117,12 @@ def test_the_title_of_a_broken_protocol_says_what_clients_saw_in_any_of_its_runs
     assert unnoticed == "two leaders in term 2; no effect on clients was found"
     assert outage == "two leaders in term 2; clients saw: outage"
     assert best_title([unnoticed, unnoticed, lost]) == "two leaders in term 2; clients saw: lost write"
+
+
+@pytest.mark.parametrize(
+    ("anomaly", "shape"), [("duplicate-elements", "repeated"), ("G-single-realtime", ""), ("G1a", "G1a")]
+)
+def test_transactions_and_single_operations_share_the_finding_of_a_symptom(anomaly, shape):
+    found = fingerprint("db", [{"kind": "LIN", "evidence": {"anomaly": anomaly}}])
+    assert found.shape == shape
+    assert found.id == current_id(f"db-lin-{digest('db', 'LIN', anomaly)[:6]}")
