@@ -294,3 +294,19 @@ def test_two_stops_of_one_node_that_overlap_both_end(tmp_path):
         "run", f"{TOY}:Toy", "--on=local", "--plan", stops, "--rate=30", "--json", folder=tmp_path
     )
     assert {gate["gate"]: gate["held"] for gate in json.loads(done.stdout)["gates"]}["faults-ended"]
+
+
+@pytest.mark.slow
+def test_an_exit_gets_no_backtrace_from_the_core_dump_of_the_version_command(tmp_path, require):
+    require("cc")
+    (tmp_path / "server.c").write_text(
+        "#include <stdio.h>\n#include <stdlib.h>\n"
+        "void parse_arguments(int count) { if (count > 1) abort(); }\n"
+        'int main(int count, char **words) { parse_arguments(count); puts("cannot recover"); return 1; }\n'
+    )
+    subprocess.run(["cc", "server.c", "-o", "server"], cwd=tmp_path, check=True)
+    adapter = variant(tmp_path, f"def start(self, node): return ['{tmp_path}/server']")
+    done = splitbrain("run", adapter, "--on", "local", "--faults", "none", folder=tmp_path)
+    printed = done.stdout + done.stderr
+    assert "cannot recover" in printed
+    assert "parse_arguments" not in printed
