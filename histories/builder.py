@@ -222,7 +222,7 @@ class HistoryBuilder:
         if index is None:
             return self._error(
                 position,
-                f"{what}, but never invoked anything: completed without invocation. Is the beginning of the "
+                f"{what}, but never invoked anything. Is the beginning of the "
                 "file missing, or is the file in reverse order?",
             )
         completed = self._draft.complete[index]

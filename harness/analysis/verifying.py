@@ -215,7 +215,10 @@ def certificates_of(run: Path) -> tuple[dict[str, Path], list[str]]:
         raise UsageError(f"{run} is not a run directory; for a history, name both CERTIFICATE and FILE.")
     verdict = RunDirectory(run).read("verdict.json")
     if verdict.get("valid") == "unknown":
-        raise UsageError(f"{run} is UNKNOWN, so it has no verdict to verify; name one of its certificates.")
+        raise UsageError(
+            f"{run} is UNKNOWN, so it has no verdict to verify. To verify just one of its checks, name a "
+            "file in its folder `certificates`."
+        )
     checks = [check for check in verdict.get("checks", ()) if check["valid"] == verdict["valid"]]
     certificates = {each["checker"]: run / each["certificate"] for each in checks if each.get("certificate")}
     unproved = [check["checker"] for check in checks if check["checker"] not in certificates]

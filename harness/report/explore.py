@@ -78,7 +78,9 @@ def render_campaign(
     worst, *others = verdict["violations"]
     found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
     for each in others:
-        sentence = f"Also {title_of(each)}, with {_seeds(each['seeds'], each['runs'])}: {each['summary']}"
+        sentence = (
+            f"Also found with {_seeds(each['seeds'], each['runs'])}: {title_of(each)}. {each['summary']}"
+        )
         found += wrap(sentence, width, rest=GAP)
         if each["file"] not in (None, worst["file"]):
             found.append(f"{GAP}splitbrain replay {shlex.quote(each['file'])}")
@@ -163,7 +165,8 @@ def _seeds(seeds: Sequence[int], count: int = 0) -> str:
 def extent_in_words(extent: Mapping[str, Any]) -> str:
     """Describe the coverage of a search without violations: cluster sizes, states and unused faults."""
     sizes = ", ".join(
-        f"{plural(int(nodes), 'node')} in {plural(count, 'run')}" for nodes, count in extent["nodes"].items()
+        f"{plural(count, 'run')} with {plural(int(nodes), 'node')}"
+        for nodes, count in extent["nodes"].items()
     )
     unused = extent.get("unused_faults", ())
     left_out = f" Faults not used: {', '.join(unused)}." if unused else ""
@@ -175,8 +178,8 @@ def extent_in_words(extent: Mapping[str, Any]) -> str:
 def _states(extent: Mapping[str, Any]) -> str:
     if extent["states"] <= 1:
         return (
-            "The search can't measure its coverage, since the nodes report too little. In nodes of your "
-            "own, call `self.note(...)` at their main steps."
+            "The search can't measure its coverage, since the nodes report too few events. If they are "
+            "your code, call `self.note(...)` at their main steps."
         )
     states = f"The runs brought the nodes into {plural(extent['states'], 'distinct state')}"
     if not extent["late_states"]:

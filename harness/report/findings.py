@@ -152,7 +152,7 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
     longest, story = max(len(name) for name, _ in rows), read_story(finding.replay)
     return joined(
         [
-            [heading_of(finding), f"{finding.id}  {kind_in_words(finding.kind, finding.sentence)}"],
+            [heading_of(finding), f"{finding.id}  {kind_in_words(finding.kind)}"],
             story.brief.splitlines() if story and story.brief else wrap(finding.sentence, width),
             [line for name, text in rows for line in wrap(text, width, f"{name:<{longest}}  ")],
             _nights(finding.nights, width),
@@ -190,7 +190,7 @@ def render_shrunk(finding: Finding, replay: Path) -> str:
 
 
 def _nights(nights: Sequence[Night], width: int) -> list[str]:
-    lines = ["nights"] if nights else []
+    lines = ["campaigns"] if nights else []
     for night in nights[-MAX_NIGHTS_LISTED:]:
         when = sighting(Sighting(night.started, night.revision))
         lines += wrap(f"{when}: {night.words}. {night_in_words(night)}", width, "    ", " " * 8)

@@ -144,6 +144,8 @@ def _cited(events: RunEvents, steps: Sequence[HandledEvent]) -> Iterator[tuple[i
         if served is not None and (answer := served.answer) is not None:
             wanted = _is_reply(answer.destination, answer.body.get("in_reply_to"))
             text = f"{served.node} answers {name_of_operation(operation)}: {answer.type}"
+            if answer.type == "error" and (reason := answer.body.get("text")):  # also for an empty key
+                text += f" ({shorten(str(reason), 40)})"
             yield answer.sent, text, _made(steps, served.node, answer.sent, wanted)
     for step in steps:
         if step.raised is not None:

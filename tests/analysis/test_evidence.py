@@ -293,7 +293,7 @@ def test_transactions_without_invocations_have_no_real_time():
     assert verified(committed([["append", "a", 1]], [["r", "a", None]], [["r", "a", [1]]])) is True
     skew = committed([["r", "a", None], ["append", "b", 1]], [["r", "b", None], ["append", "a", 1]])
     assert verified(skew) is False
-    with pytest.raises(splitbrain.HistoryError, match="without invocation"):
+    with pytest.raises(splitbrain.HistoryError, match="never invoked"):
         splitbrain.check([*skew, *native(("txn", [["r", "a", None]], [["r", "a", [1]]]))])
 
 

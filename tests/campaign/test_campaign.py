@@ -54,7 +54,7 @@ def test_a_night_without_findings_is_valid_and_its_canary_was_detected(campaign)
     assert (code, summary["valid"], summary["runs"]) == (0, True, 20)
     assert [each["convicted"] for each in summary["canaries"]] == [True]
     assert summary["tests"][0]["extent"]["nodes"] == {"1": 20}
-    assert "kv on sim: 1 node in 20 runs." in (Path(summary["folder"]) / "summary.txt").read_text()
+    assert "kv on sim: 20 runs with 1 node." in (Path(summary["folder"]) / "summary.txt").read_text()
 
 
 @pytest.mark.slow

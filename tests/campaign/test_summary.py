@@ -218,7 +218,10 @@ def test_real_runs_and_those_that_showed_their_seeded_bug_are_never_too_few(conc
 def test_the_page_says_how_far_a_test_looked(conclude):
     summary = conclude({**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)})
     section = render_campaign_page(summary).partition("Extent of the search")[2]
-    assert "3 nodes in 1 run, 5 nodes in 1 run. The runs brought the nodes into 3 distinct states." in section
+    assert (
+        "1 run with 3 nodes, 1 run with 5 nodes. The runs brought the nodes into 3 distinct states."
+        in section
+    )
     assert "It had 2 runs, which are too few" in section
 
 

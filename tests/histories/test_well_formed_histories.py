@@ -110,11 +110,11 @@ def test_a_completion_without_invocation_names_its_position():
     error = refused(line(0, "invoke", "read"), line(1, "ok", "read", 1))
     assert error.line == 2
     assert "at position 1" in error.message
-    assert "without invocation" in error.message
+    assert "never invoked" in error.message
 
 
 def test_an_info_without_invocation_is_refused_for_a_client():
-    assert "without invocation" in refused(line(0, "info", "read")).message
+    assert "never invoked" in refused(line(0, "info", "read")).message
 
 
 @pytest.mark.parametrize("second", ["ok", "fail", "info"])

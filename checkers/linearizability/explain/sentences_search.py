@@ -143,7 +143,9 @@ class SearchExplanation:
         left = [call for call in writing if call in cut.open or returns[call] == FOREVER]
         gone = cut.passed[-1].needed if cut.passed else ()
         if needed != NONE and (len(names.members) == 1 or not names.flat):
-            return f"Yet {stuck} found {names.value(needed)}."
+            has_timeouts = any(returns[call] == FOREVER for call in names.members)
+            neither = ", which the operations that never returned can't explain either" * has_timeouts
+            return f"Yet {stuck} found {names.value(needed)}{neither}."
         if needed != NONE and not left:
             lack = "no concurrent or crashed operation writes it"
             if any(invokes[cut.stuck] < returns[call] < returns[cut.stuck] for call in writing):

@@ -43,7 +43,7 @@ def operation_sentences(events: RunEvents) -> list[Sentence]:
             sentences.append(Sentence(answer.sent, rank, text, {}, answer.order, each.position, "answer"))
         if each.end is not None:
             order = served.answer.ended_order + 0.5 if served and served.answer else LAST_ORDER
-            ends = f"{name(each)} is told {told(each)}{by_whom(each)}"
+            ends = f"{name(each)} is told {outcome_in_words(each)}{by_whom(each)}"
             sentences.append(Sentence(each.end, rank, ends, {}, order, each.position, "end"))
     return sentences
 
@@ -53,7 +53,10 @@ def whole(operation: ToldOperation) -> str:
     if operation.end is None:
         return f"{name(operation)} asks: {asked(operation)}"
     took = (operation.end - operation.begin) / SECOND * 1000
-    text = f"{name(operation)} asks {asked(operation)}, is told {told(operation)}{by_whom(operation)}"
+    text = (
+        f"{name(operation)} asks {asked(operation)}, is told "
+        f"{outcome_in_words(operation)}{by_whom(operation)}"
+    )
     return f"{text} ({number(float(f'{took:.3g}'))} ms)" if took else text
 
 
@@ -78,7 +81,7 @@ def asked(operation: ToldOperation) -> str:
     return f"{operation.f}{what}{key}"
 
 
-def told(operation: ToldOperation) -> str:
+def outcome_in_words(operation: ToldOperation) -> str:
     """Describe the result of an operation."""
     if operation.status == "ok":
         if operation.f in READS or operation.result not in (None, operation.value):
@@ -132,7 +135,7 @@ def _reason(refused: Sequence[ToldAttempt]) -> str:
 
 
 def _listed(nodes: Counter[str]) -> str:
-    return ", ".join(f"{node} ({count} times)" if count > 1 else node for node, count in nodes.items())
+    return ", ".join(f"{node} (asked {count} times)" if count > 1 else node for node, count in nodes.items())
 
 
 def _plain(value: object) -> str:

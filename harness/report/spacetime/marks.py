@@ -12,7 +12,7 @@ from splitbrain.systems.contract import SECOND
 
 from ..narrative.arrivals import EPOCHS
 from ..narrative.faults_and_notes import STOPS, describe_node_event, fault_in_words, notable
-from ..narrative.operations import asked, by_whom, told
+from ..narrative.operations import asked, by_whom, outcome_in_words
 from ..narrative.operations import name as name_of_operation
 from ..svg import SMALL_FONT_PIXELS, element, group, line, rect, text
 from ..text import as_json, plural, shorten, wrap
@@ -269,7 +269,7 @@ def draw_operations(sheet: Sheet, operations: Iterable[ToldOperation], end: int)
         bar = rect(
             x - BAR_WIDTH / 2, top, BAR_WIDTH, max(3.0, bottom - top), style, rx=2, fill_opacity=opacity
         )
-        result = told(each) if each.end is not None else "…"
+        result = outcome_in_words(each) if each.end is not None else "…"
         words = f"position {each.position}, " * each.cited + f"{asked(each)}: {result}"
         label = sheet.caption(words, CLIENT_WIDTH, x + BAR_WIDTH, top + 5, cited=each.cited)
         took = "open" if each.end is None else f"{(each.end - each.begin) / SECOND * 1000:.3f} ms"
