@@ -74,7 +74,7 @@ class Homes:
         self._nodes = resolved.served(spec)
         self._threads, self._moves = spec.concurrency, moves
 
-    def node_of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
+    def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
         """Return the home of the operation that a process invoked at a time, given its last line."""
         if self.are_named and "node" in completion:
             return str(completion["node"])
@@ -137,7 +137,7 @@ def _stored_attempts(history: History, homes: Homes, *, is_old: bool) -> Iterato
     for operation in history:
         line = lines.get(operation.complete or -1, {})
         is_mistake = ADAPTERS_MISTAKE in line or (is_old and was_adapters_mistake(operation.error))
-        node = homes.node_of(operation.process, operation.time or 0, line)
+        node = homes.of(operation.process, operation.time or 0, line)
         yield attempt_of(operation, node, is_adapters_mistake=is_mistake)
 
 

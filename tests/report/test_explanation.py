@@ -40,7 +40,7 @@ INVALID  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1,
         0         0  |-- write 7 --|
         1         2                  |-- write 8 --|
         2         4                                  |== read 7 ==|
-  (not to scale; |==| marks the result that is impossible)
+  (not to scale; the bar of = marks what no order can explain)
 
   1. write 7 had returned when write 8 was invoked.
   2. write 8 had returned when read 7 was invoked.

@@ -14,8 +14,8 @@ from splitbrain.report.verdict import render_verdict
 from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
-INVALID  Crash (last); answers that fit no order. Key "x" is not linearizable: read 1 (process 2,
-  position 10) is stale.
+INVALID  Crash (last); clients saw: answers that contradict each other. Key "x" is not linearizable:
+  read 1 (process 2, position 10) is stale.
   n1 answered `read 1` at 2.100 s, during partition (n1 cut off from n2) since 0.500 s.
 
      time  node  process  position
@@ -26,7 +26,7 @@ INVALID  Crash (last); answers that fit no order. Key "x" is not linearizable: r
   1.100 s  n2          2         5          |--...?  write "a value much longer than anyone needs to
                                                      see"
   2.000 s  n1          2        10              |=|  read 1
-  (not to scale; |==| marks the result that is impossible; ..? may take effect later, or never)
+  (not to scale; the bar of = marks what no order can explain; ..? may take effect later, or never)
 
   1. cas [1, 2] (process 0, position 4) replaced 1 and had returned before position 10.
   2. read 1 (process 2, position 10) returned 1, which was there no more.

@@ -157,7 +157,7 @@ def _text(event: WitnessEvent) -> str:
 def _legend(operations: Sequence[WitnessEvent], *, drawn: bool) -> list[str]:
     meanings = ["not to scale"] if drawn else []
     if any(each.blamed for each in operations):
-        meanings.append(f"{'|==|' if drawn else '>>'} marks the result that is impossible")
+        meanings.append(f"{'the bar of =' if drawn else '>>'} marks what no order can explain")
     if any(each.complete is None for each in operations):
         meanings.append(f"{'..?' if drawn else '?'} may take effect later, or never")
     return meanings

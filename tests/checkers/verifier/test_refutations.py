@@ -68,7 +68,7 @@ def test_a_put_must_not_be_dropped_beside_an_append(written, refuted_by):
     history = written(*steps(("put", "a", "a"), ("append", "b", "b"), ("get", None, "ab")))
     verification = verify(refuted_by([2, 4], model="kv"), history)
     assert verification.holds is False
-    assert 'drops operation 0 (put "a"), but keeps operation 4 (get -> "ab")' in verification.reason
+    assert 'leaves out operation 0 (put "a"), but keeps operation 4 (get -> "ab")' in verification.reason
 
 
 def test_an_append_may_go_unless_what_it_left_is_read(written, refuted_by):
