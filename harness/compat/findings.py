@@ -1,9 +1,10 @@
 """Migrates the finding IDs of earlier releases, which told apart what is one finding today.
 
-    01f1afb   the kinds of faults: `raft-lc-3f9a2c-crash` and `raft-lc-3f9a2c-network` become `raft-lc-3f9a2c`
+    01f1afb   the kinds of faults: `raft-es-3f9a2c-crash` and `raft-es-3f9a2c-network` become `raft-es-3f9a2c`
     0.7.0     whether a real server's stale read found nothing
     0.8.0     the kinds of edges in a witness of LIN, whether a read or a cas missed a write, and the exit
-              status of a crash with a known cause; whether transactions or single operations showed a symptom
+              status of a crash with a known cause; whether transactions or single operations showed a
+              symptom; which notes prove a lost entry or differing logs
 
 An ID has only digests, so the old shapes are recognised by trying each of them.
 """
@@ -18,7 +19,7 @@ from itertools import combinations, islice, product
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 
 _WITH_FAULTS = re.compile(r"(.+-[0-9a-f]{6})(?:-(?:crash|network|pause|clock|other|none))+")
-_PARTS = re.compile(r"(.+)-(lin|crash)-([0-9a-f]{6})(?:-([0-9a-f]{4})(-no-faults|-under-.+)?)?")
+_PARTS = re.compile(r"(.+)-(lin|crash|lc|lm)-([0-9a-f]{6})(?:-([0-9a-f]{4})(-no-faults|-under-.+)?)?")
 _EDGES = ("overwrites", "reads", "real-time", "value")
 _MISSED_WRITE = {
     signature_digest(shape, without_faults=calm): signature_digest("read", without_faults=calm)
@@ -30,6 +31,8 @@ _WITHOUT_A_CAUSE = {
     for shape in ("exit status _", "signal _", *(f"signal _ ({number.name})" for number in signal.Signals))
 }
 MAX_SPELLINGS = 243
+SHAPES_OF_LOGS = {"LC": "committed elected", "LM": "appended appended"}
+"""Which notes show a damaged log is chance, so all witnesses get the shape that was the commonest."""
 SHAPES_OF_ANOMALIES = {
     "duplicate-elements": "repeated",
     **{
@@ -50,6 +53,8 @@ def current_id(finding: str) -> str:
     system, kind, symptom, signature, faults = found.groups("")
     if kind == "lin":
         symptom, signature = _cycles(system).get(symptom, symptom), _MISSED_WRITE.get(signature, signature)
+    elif shape := SHAPES_OF_LOGS.get(kind.upper()):
+        symptom = symptom_digest(system, kind.upper(), shape)
     elif signature and signature not in _WITHOUT_A_CAUSE:
         symptom = symptom_digest(system, "CRASH", "")
     return "-".join(filter(None, (system, kind, symptom, signature))) + faults

@@ -3,8 +3,8 @@
 Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
 
     in a history    its anomaly of isolation, or that a value written once appears twice
-    in notes        the kinds of the notes, in the order in which the violation cites them
-    a crash         the exception, and the innermost functions of the system's own code
+    in notes        the kinds of the notes, in the order in which the violation cites them, except for LC and
+    LM a crash         the exception, and the innermost functions of the system's own code
 
 That is the *symptom*, and its ID is all that a simulated failure has. Real servers have many more ways to
 fail, so their violations carry a *signature* (`judging/signatures.py`), which extends the ID:
@@ -29,7 +29,7 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
-from ..compat.findings import SHAPES_OF_ANOMALIES, current_id, keeps_its_edges
+from ..compat.findings import SHAPES_OF_ANOMALIES, SHAPES_OF_LOGS, current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
 from .titles import (
@@ -98,7 +98,7 @@ def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
     kind, shape, sentence = violation["kind"], shape_of(violation, system), str(violation.get("summary", ""))
     name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
-        return Fingerprint(name, kind, shape, sentence)
+        return Fingerprint(current_id(name), kind, shape, sentence)
     needs, former = signature.get("needs"), _former_ids(name, violation)
     name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
     if needs is not None:
@@ -204,6 +204,8 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
         return _crash(evidence)
+    if shape := SHAPES_OF_LOGS.get(violation["kind"]):
+        return shape
     if notes := evidence.get("notes"):
         # Two of a kind contradict each other; how many more there are is chance.
         return " ".join(

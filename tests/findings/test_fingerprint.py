@@ -89,7 +89,7 @@ def test_a_crash_is_known_by_its_error_and_the_systems_own_functions_not_by_line
 def test_how_many_more_notes_of_a_kind_are_cited_makes_no_other_finding():
     def citing(appended):
         notes = [{"kind": kind} for kind in ("elected", *["appended"] * appended)]
-        return fingerprint("raft", [{"kind": "LC", "evidence": {"notes": notes}}]).id
+        return fingerprint("raft", [{"kind": "SMS", "evidence": {"notes": notes}}]).id
 
     assert citing(1) != citing(2) == citing(13)
 

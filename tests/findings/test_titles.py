@@ -126,3 +126,11 @@ def test_transactions_and_single_operations_share_the_finding_of_a_symptom(anoma
     found = fingerprint("db", [{"kind": "LIN", "evidence": {"anomaly": anomaly}}])
     assert found.shape == shape
     assert found.id == current_id(f"db-lin-{digest('db', 'LIN', anomaly)[:6]}")
+
+
+def test_a_lost_entry_is_one_finding_whichever_notes_show_it_and_the_old_ids_lead_there():
+    for shape in ("committed elected", "committed appended truncated acknowledged"):
+        notes = [{"kind": kind} for kind in shape.split()]
+        found = fingerprint("raft", [{"kind": "LC", "evidence": {"notes": notes}}])
+        assert found.id == f"raft-lc-{digest('raft', 'LC', 'committed elected')[:6]}"
+        assert found.id == current_id(f"raft-lc-{digest('raft', 'LC', shape)[:6]}")
