@@ -32,10 +32,10 @@ class Names(NamedTuple):
         """Return whether they may change how a file in the native format is read."""
         return bool(self.fields or self.words or self.reading)
 
-    def word(self, spelling: Any) -> Any:
+    def word(self, told: Any) -> Any:
         """Apply the caller's renaming to a function or type."""
-        text = spelling if isinstance(spelling, str) else show(spelling)
-        return self.words.get(text, spelling)
+        text = told if isinstance(told, str) else show(told)
+        return self.words.get(text, told)
 
     def settles(self, choice: Choice) -> bool:
         """Return whether all options of a choice are among these, or one would replace a mapped field."""

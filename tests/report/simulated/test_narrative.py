@@ -131,7 +131,7 @@ def test_requests_that_were_refused_are_told_at_the_operation(told):
 def test_attempts_that_found_nobody_are_not_taken_for_answered(told):
     kill = {"id": "k", "fault": "kill", "at": 0.1, "for": 0.1, "target": ["n1"], "parameters": {}}
     text = render_narrative(*told([(0.15, 0, "read", None)], faults=[kill], nodes=1))
-    assert re.search(r"is told null by n1 after n1 (\(\d times\) )?was down", text)
+    assert re.search(r"is told null by n1 after n1 (\(asked \d times\) )?was down", text)
     assert "refused" not in text
     assert "did not answer" not in text
 
