@@ -122,7 +122,7 @@ class RealLinks(Links):
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         for_proxies = []
         for source, destination, fields in links:
-            policy = LinkPolicy.from_fields(fields)
+            policy = LinkPolicy.of(fields)
             if self._proxies is not None and source in self._here:
                 # The destination's host applies cuts and loss, so the proxy must not.
                 own = replace(policy, cut=False, loss=0.0) if source in self._alone else policy

@@ -84,7 +84,7 @@ class LinkPolicy:
     lateness: float = field(default=0.0, repr=False)  # as above
 
     @classmethod
-    def from_fields(cls, fields: Mapping[str, Any]) -> LinkPolicy:
+    def of(cls, fields: Mapping[str, Any]) -> LinkPolicy:
         """Return the policy that `asdict` turned into these fields."""
         strikes = fields.get("strikes")
         return cls(**{**fields, "strikes": strikes and Strikes(**strikes)})

@@ -101,7 +101,7 @@ class ProxiedLinks(Links):
         now = self._clock()
         for source, destination, policy in links:
             proxy = self._proxies[source, destination]
-            proxy.link.lay(fault, LinkPolicy.from_fields(policy), now)
+            proxy.link.lay(fault, LinkPolicy.of(policy), now)
             self._lines_before.setdefault(fault, {})[proxy.link] = proxy.link.lines
             proxy.pump(now)
 

@@ -114,9 +114,7 @@ class ServerLinks(Links):
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         """Apply a fault's policies to links."""
-        policies = {
-            (source, destination): LinkPolicy.from_fields(fields) for source, destination, fields in links
-        }
+        policies = {(source, destination): LinkPolicy.of(fields) for source, destination, fields in links}
         for link, policy in policies.items():
             needed = (self._firewall, not policy.waits or self._queue, not policy.strikes or self._strikes)
             if not all(needed):

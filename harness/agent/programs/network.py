@@ -183,7 +183,7 @@ class Network(Links):
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
         for source, destination, policy in links:
             link = self._link(source, destination)
-            link.lay(fault, LinkPolicy.from_fields(policy), self._clock())
+            link.lay(fault, LinkPolicy.of(policy), self._clock())
             self._impaired[link] = None
 
     def lift(self, fault: str) -> dict[str, Any]:
