@@ -177,15 +177,15 @@ def return_to_login(user: int, group: int, groups: list[int], environment: dict[
     os.environ[PRIVILEGED] = str(os.getpid())
 
 
-def set_capabilities(*, inherited: bool) -> None:
-    """Have `CAPABILITIES` and no others. If they are `inherited`, so has what this thread executes."""
-    mask = sum(1 << capability for capability in CAPABILITIES)
+def set_capabilities(*, inherited: bool, capabilities: tuple[int, ...] = CAPABILITIES) -> None:
+    """Have some capabilities and no others. If they are `inherited`, so has what this thread executes."""
+    mask = sum(1 << capability for capability in capabilities)
     header = (ctypes.c_uint32 * 2)(CAPABILITY_VERSION, 0)
     # Effective, permitted and inheritable: for the first 32 capabilities, and then for the others.
     sets = (ctypes.c_uint32 * 6)(mask, mask, mask if inherited else 0)
     call_libc("capset", header, sets)
     if inherited:
-        for capability in CAPABILITIES:
+        for capability in capabilities:
             prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, capability)
 
 

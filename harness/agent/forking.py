@@ -1,4 +1,4 @@
-"""Starts a node as a fork of the supervisor, which has imported the nodes' runtime already.
+"""Starts a node, or the launcher of a server, as a fork of the supervisor, which has imported its code.
 
 A new Python spends a fifth of a second of processor time on imports. That is most of what a run with many
 crashes costs, and it is longer than an election, so no node would be back in time to vote twice. A fork is
@@ -16,24 +16,37 @@ from importlib import import_module
 from typing import TYPE_CHECKING, NoReturn
 
 from splitbrain import systems
-from splitbrain.systems.runtime.main import main
+
+from . import privileges
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
 
-def fork_node(system: str, streams: Sequence[int], reset: Collection[signal.Signals]) -> int:
-    """Start a node in a process group of its own, and return its pid.
+def node_main(system: str) -> Callable[[], int]:
+    """Import what the nodes of a system share, and return the function that runs one of them."""
+    from splitbrain.systems.runtime.main import main  # noqa: PLC0415  the hosts of servers don't need it
+
+    if system.startswith(f"{systems.__name__}."):  # a user's code runs only in the nodes
+        import_module(system.partition(":")[0])
+
+    def run() -> int:
+        import_module("extensions")
+        return main()
+
+    return run
+
+
+def fork(main: Callable[[], int], streams: Sequence[int], reset: Collection[signal.Signals]) -> int:
+    """Run a function in a new process with a process group of its own, and return its pid.
 
     `streams` become its standard input, output and error. The signals in `reset` get their default action.
     """
-    if system.startswith(f"{systems.__name__}."):  # a user's code runs only in the nodes
-        import_module(system.partition(":")[0])
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, reset)
     try:
         pid = os.fork()
         if not pid:
-            _become_node(streams, reset)
+            _become(main, streams, reset)
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     with suppress(OSError):  # both do this, so that the group exists whichever goes on first
@@ -41,11 +54,12 @@ def fork_node(system: str, streams: Sequence[int], reset: Collection[signal.Sign
     return pid
 
 
-def _become_node(streams: Sequence[int], reset: Collection[signal.Signals]) -> NoReturn:
+def _become(main: Callable[[], int], streams: Sequence[int], reset: Collection[signal.Signals]) -> NoReturn:
     status = 1
     try:
         gc.freeze()  # a socket of the supervisor that is collected here would close one of the node's
         os.setpgid(0, 0)
+        privileges.give_up()
         signal.set_wakeup_fd(-1)
         for number in reset:
             signal.signal(number, signal.SIG_IGN if number == signal.SIGPIPE else signal.SIG_DFL)
@@ -53,7 +67,6 @@ def _become_node(streams: Sequence[int], reset: Collection[signal.Signals]) -> N
             os.dup2(stream, target)
         os.closerange(len(streams), os.sysconf("SC_OPEN_MAX"))
         signal.pthread_sigmask(signal.SIG_SETMASK, ())
-        import_module("extensions")
         status = main()
     except SystemExit as ending:
         status = ending.code if isinstance(ending.code, int) else 1

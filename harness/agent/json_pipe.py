@@ -8,13 +8,15 @@ from __future__ import annotations
 import json
 import os
 import select
+import selectors
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.runtime.streams import CHUNK_BYTES, READ, WRITE
-
 if TYPE_CHECKING:
-    import selectors
     from collections.abc import Callable
+
+# The nodes' runtime has these too, but importing it would take a third of the time in which a disk starts.
+READ, WRITE = selectors.EVENT_READ, selectors.EVENT_WRITE
+CHUNK_BYTES = 256 * 1024
 
 
 class JsonPipe:

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.systems.runtime.log import DISK
 
 from .exits import excerpt
+from .forking import fork, node_main
 from .json_pipe import JsonPipe
 from .network.host_links import RealLinks
 from .network.links import Links, ProxiedLinks
@@ -144,10 +145,9 @@ class NodeProcess:
         """Start a process with these as its standard input, output and error, and return its pid."""
         environment = {**self.devices.environment, **self._site.environment(self.launch["role"])}
         # The clock library is loaded only when a program starts.
-        if self.launch.get("may_fork") and not environment and self._command[0] == sys.executable:
-            from .forking import fork_node  # noqa: PLC0415  it imports the nodes' runtime
-
-            return fork_node(self._config["system"], streams, RESET)
+        may_fork = not environment and self._command[0] == sys.executable
+        if may_fork and (main := self._main_of_fork()):
+            return fork(main, streams, RESET)
         return os.posix_spawn(
             self._command[0],
             self._command,
@@ -157,6 +157,10 @@ class NodeProcess:
             setsigmask=(),
             setsigdef=RESET,
         )
+
+    def _main_of_fork(self) -> Callable[[], int] | None:
+        """Return what a fork of the supervisor would run, or None if the node needs a new Python."""
+        return node_main(self._config["system"]) if self.launch.get("may_fork") else None
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to the node's whole process group; nothing if it is dead."""

@@ -33,6 +33,12 @@ def withhold() -> None:
         set_capabilities(inherited=False)
 
 
+def give_up() -> None:
+    """Drop the capabilities in a fork, which has them because it has not started a program."""
+    if PRIVILEGED in os.environ and os.geteuid() != 0:
+        set_capabilities(inherited=False, capabilities=())
+
+
 @contextmanager
 def passed_on() -> Iterator[None]:
     """Give the capabilities to the programs that the block starts."""

@@ -406,6 +406,6 @@ def _status(code: int) -> str:
     return f"exit status {code}" if code >= 0 else f"signal {-code}"
 
 
-def main() -> None:
+def main() -> NoReturn:
     """Launch one incarnation of a server."""
     Launcher().run()

@@ -28,6 +28,7 @@ from ..leftovers import OUTSIDE, UNDO
 from ..network.server_links import ServerLinks
 from ..node_process import Incarnation, NodeProcess, describe_exit
 from ..supplies.fit import misfit
+from . import launcher
 from .account import Account
 from .backtrace import backtrace
 from .builds import configure_builds, name_of
@@ -159,6 +160,9 @@ class ServerProcess(NodeProcess):
         self.running = shlex.join(self._config["command"])
         self._is_stopping, self._server_pid = False, None
         return super().start(selector, heard)
+
+    def _main_of_fork(self) -> Callable[[], int]:
+        return launcher.main
 
     def _server_ended(self, code: int | None) -> None:
         """Report a server whose launcher stays: a job that finished, or one that was asked to stop."""
