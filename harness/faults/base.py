@@ -108,6 +108,14 @@ class Fault(ABC):
     """Whether it is a task of an operator, such as a compaction, which goes on beside other faults."""
     cuts_power: ClassVar[bool] = False
     """Whether its nodes lose what they have not synced."""
+    makes_outage: ClassVar[bool] = False
+    """Whether it only keeps its nodes away from the others, so that they fall behind."""
+    strikes_connections: ClassVar[bool] = False
+    """Whether it breaks single connections again and again, instead of being on throughout."""
+    changes_version: ClassVar[bool] = False
+    """Whether its nodes run another program afterwards, so that repeating it tests nothing new."""
+    stall_parameter: ClassVar[str] = ""
+    """The parameter that turns a slowdown into a stall, if it is set to the fault's whole length."""
     needs_true_time: ClassVar[bool] = True
     """Whether `--skip-idle` must not skip time while it is on, as during a delay of packets."""
     by_hand: ClassVar[tuple[str, ...]] = ()
@@ -200,7 +208,7 @@ ALWAYS_TOLERATED = ("hostile-clients", "upgrade")
 """Faults that every system implicitly promises to survive."""
 
 CONNECTION_FAULTS = ("lost-reply", "connection-reset")
-"""The faults that strike single connections. Searches and shrinking vary how often they strike."""
+"""The names of the built-in faults with `strikes_connections`."""
 
 
 BEYOND_THE_MODEL = "The test went beyond the fault model of"

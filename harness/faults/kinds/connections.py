@@ -49,6 +49,7 @@ class _Striking(Fault):
     """
 
     asks = ("strike",)
+    strikes_connections = True
     every: Annotated[float, Meta(ge=0.001)] = 0.1
     strikes: Positive | None = None
     links: tuple[tuple[str, str], ...] | None = None

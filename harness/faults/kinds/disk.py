@@ -39,6 +39,7 @@ class SlowDisk(Fault):
     by_hand = ("delay each fsync of {nodes}", "end the delay")
     asks = ("disks",)
     implied_by = "pause"
+    stall_parameter = "delay"
     delay: Annotated[float, Meta(gt=0)] = 0.05
     """About a heartbeat."""
 

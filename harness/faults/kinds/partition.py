@@ -59,6 +59,7 @@ class Partition(Fault):
     summary = "cut links: one-node, halves, leader-alone, majorities-ring, bridge, one-way, or as listed"
     by_hand = ("block the network, so that {effect}", "restore it")
     needs_true_time = False
+    makes_outage = True
     minimum_nodes = 2
     asks = ("cut",)
     shape: str | None = None

@@ -58,6 +58,7 @@ class Kill(ProcessFault):
     name = "kill"
     summary = "SIGKILL nodes and start them again; unsynced writes survive"
     by_hand = ("kill {nodes} with SIGKILL", "start it again")
+    makes_outage = True
     needs_true_time = False
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
@@ -99,6 +100,7 @@ class Pause(ProcessFault):
     name = "pause"
     summary = "SIGSTOP nodes, then resume them"
     by_hand = ("freeze {nodes} with SIGSTOP", "send SIGCONT")
+    makes_outage = True
     needs_true_time = False
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:

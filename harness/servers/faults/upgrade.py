@@ -28,6 +28,7 @@ class Upgrade(Fault):
     summary = "restart servers one by one on the program or image of --upgrade-to"
     by_hand = ("stop {nodes}", "start it on the other version")
     stops_nodes = True
+    changes_version = True
     back: bool = False
 
     def draw(self, random: Random, room: Room) -> Draw:
