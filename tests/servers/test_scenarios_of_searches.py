@@ -6,10 +6,12 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
+from splitbrain.runner.pacing import slots_of
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import Progress
 from splitbrain.search.real.space import open_space
+from splitbrain.search.real.storms import has_storms
 
 ELECTED = Path(__file__).with_name("elected") / "elected.py"
 
@@ -71,6 +73,18 @@ def test_cases_with_weather_vary_like_the_others(etcd, cases):
     assert len({case.workload for case in weather}) > 1
     assert any({*case.episodes[0].names} & {*etcd.tasks} for case in weather)
     assert all(len(case.episodes) > 1 for case in weather)
+
+
+def test_the_fourth_case_is_a_storm_whose_faults_wait_for_no_recovery(etcd, cases):
+    (storm,) = cases[3].episodes
+    disruptions = [fault for fault in storm.faults if fault.fault not in etcd.tasks]
+    assert len(disruptions) >= 5
+    assert len(slots_of(cases[3].plan(etcd).faults)) == 1
+
+
+def test_a_system_that_recovers_slowly_gets_no_storm(etcd):
+    assert has_storms(etcd)
+    assert not has_storms(replace(etcd, system=type("Slow", (etcd.system,), {"recovery": 20.0})))
 
 
 @pytest.mark.slow

@@ -16,11 +16,13 @@ A search has time for only dozens of real runs, so it does not leave them all to
 - The first run has the default settings, size and workload, and begins with a restart of all nodes. Many
   later runs end with one.
 - It tries every fault early, on every role, and then every pair of faults.
-- Every third or fourth run begins with loss, delay or slow disks on all nodes, and quick faults on top. That
+- One run in three to five begins with loss, delay or slow disks on all nodes, and quick faults on top. That
   is how a write comes to reach only one replica. The server need not serve meanwhile.
-- If the system has membership changes or tolerates disk errors, every fourth run is about those. It asks a
+- If the system has membership changes or tolerates disk errors, as many runs are about those. It asks a
   cut-off leader to remove the others, replaces several nodes among other faults, or lets all nodes run on
   after an error of their disks.
+- If it is a cluster that recovers within 5 s, as many runs are storms. Their partitions, kills, pauses and
+  power cuts come every few seconds, and wait for nothing.
 - If the system has several roles, the first run has a dense load and loses many messages.
 - With three nodes or more, every third run ends in a chase, if there is time for one.
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.

@@ -24,7 +24,6 @@ from msgspec import structs
 from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import OWN_FILES, can
-from ...faults.base import CONNECTION_FAULTS
 from ...faults.crash_points import FAILING_SECONDS, MIN_RUN_ON_FRACTION
 from ...faults.kinds.disk import DiskError, FullDisk
 from ...faults.kinds.process import Blackout, Kill, Pause, PowerCut
@@ -47,7 +46,6 @@ OUTAGE, OUTAGE_LENGTH, OUTAGE_SHARE = "outage", (4.5, 6.0), 0.25
 the others retain, and has to catch up from a snapshot."""
 OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 """Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
-OUTAGE_FAULTS = ("partition", "pause", "kill")
 SKIPPED_OUTAGE, SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = "skipped outage", 0.25, (150.0, 3600.0, 900.0)
 """With `--skip-idle`, some cases are one outage in which sessions, leases and retry budgets run out."""
 SKIPPING_SPEED = 30
@@ -75,8 +73,6 @@ LONG_BONUS = 0.5
 """A long fault has the effects of a short one and more, so an untried long one goes first."""
 ALONE_SECONDS = 0.6
 """A fault is on for this long before the next one begins."""
-STALLS = {"slow-disk": "delay"}
-"""Faults with a parameter that, set to the fault's whole length, turns a slowdown into a stall."""
 
 
 class CaseGenerator:
@@ -101,7 +97,7 @@ class CaseGenerator:
         Races and careless retries need no more than that, and show within seconds.
         """
         space = self.space
-        strikes = [name for name, fault in space.faults.items() if fault.name in CONNECTION_FAULTS]
+        strikes = [name for name, fault in space.faults.items() if fault.strikes_connections]
         if len(space.system.roles) == 1 or not strikes:
             return None
         case = RealCase(next(self.seeds), space.workloads[0], next(iter(space.rooms)), {}, space.varies_load)
@@ -171,8 +167,7 @@ class CaseGenerator:
         `cuts_power` a kill is preferred, which spares the run the cost of the faulty disk.
         """
         space = self.space
-        is_cluster = len(space.system.roles) == 1 and len(space.rooms[case.nodes][0].nodes) > 1
-        can_kill = is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated()
+        can_kill = space.is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated()
         if Blackout.name in space.faults and (cuts_power or not can_kill):
             self._tried["fault", Blackout.name] += 1
             return [Episode((self.fault(case, Blackout.name, 0.0, SHORTEST_SECONDS),), "blink")]
@@ -243,7 +238,7 @@ class CaseGenerator:
         space = self.space
         longest = min(space.usual[case.workload].spec.skip_idle / SECOND, SKIPPING_SPEED * seconds)
         lengths = [length for length in SKIPPED_OUTAGE_SECONDS if length <= longest]
-        names = [name for name, fault in space.faults.items() if fault.name in OUTAGE_FAULTS]
+        names = space.outage_faults
         so_far = self._tried[SKIPPED_OUTAGE,]
         if not lengths or not names or so_far + 1 > SKIPPED_OUTAGE_SHARE * self._fresh_cases:
             return None
@@ -257,7 +252,7 @@ class CaseGenerator:
         can_spare = all(room.spare for room in next(iter(space.rooms.values())))
         fits = self._outage_seconds(OUTAGE_LENGTH[1]) <= seconds
         is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * self._fresh_cases
-        return can_spare and fits and is_behind and any(each in space.faults for each in OUTAGE_FAULTS)
+        return can_spare and fits and is_behind and bool(space.outage_faults)
 
     def _outage_seconds(self, recoveries: float) -> float:
         by_time = min(recoveries * self.space.system.recovery, LONGEST_SECONDS)
@@ -266,8 +261,7 @@ class CaseGenerator:
 
     def _outage(self, case: RealCase, tasks: Sequence[str]) -> RealCase:
         random, space = self._random, self.space
-        names = [each for each in OUTAGE_FAULTS if each in space.faults]
-        name = min(names, key=lambda each: self._tried[OUTAGE, case.workload, each])
+        name = min(space.outage_faults, key=lambda name: self._tried[OUTAGE, case.workload, name])
         self._tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
         settings = {name: random.choice(values) for name, values in space.variations.items()}
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
@@ -308,7 +302,7 @@ class CaseGenerator:
         main = self.fault(case, name, 0.0, self.seconds_of(length))
         # A long fault is there to outlast timeouts. But nobody waits for a connection that was reset, and if
         # all nodes are down, nobody is left to wait.
-        resets = self.space.faults[name].name in CONNECTION_FAULTS and not main.parameters.get("silent")
+        resets = self.space.faults[name].strikes_connections and not main.parameters.get("silent")
         if length == "long" and (resets or self._takes_all_down(case, name)):
             length, main = "short", structs.replace(main, lasts=round(self.seconds_of("short"), 3))
         return self._episode(case, main, length, [each for each in tasks if each != name])
@@ -396,15 +390,15 @@ class CaseGenerator:
             target = next(iter(room.cluster.leaders), target) if not parameters.get("shape") else target
         if isinstance(fault, DiskError):
             lasts = max(lasts, MIN_RUN_ON_FRACTION * FAILING_SECONDS)
-        if fault.name in STALLS and not wild and random.random() < 0.8:
-            parameters[STALLS[fault.name]] = round(lasts, 3)
+        if fault.stall_parameter and not wild and random.random() < 0.8:
+            parameters[fault.stall_parameter] = round(lasts, 3)
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
 
 
 def combinations(case: RealCase, episode: Episode) -> Iterator[tuple[object, ...]]:
     """Yield the combinations of choices that an episode tries. The search wants each at least once."""
     main, *company = episode.faults
-    stalls = main.parameters.get(STALLS.get(main.fault, "")) == main.lasts
+    stalls = main.lasts in main.parameters.values()
     how = (main.target, main.parameters.get("shape"), stalls, episode.at_crash_points)
     yield case.workload, main.fault
     yield case.workload, main.fault, episode.length, *how

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...faults.base import CONNECTION_FAULTS
-
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -27,7 +25,7 @@ def quick_faults(
         name
         for name, fault in space.faults.items()
         if fault.overlaps and fault.needs is None and not (fault.is_maintenance or fault.is_slow_to_begin)
-        if name not in space.weather and fault.name not in (*CONNECTION_FAULTS, "upgrade")
+        if name not in space.weather and not (fault.strikes_connections or fault.changes_version)
     ]
     while names and at + SHORTEST_SECONDS < end:
         name = random.choice(names)

@@ -2,8 +2,8 @@
 
 Several kinds of case take turns. Episodes wait for the system to recover, and so also test that it serves
 (`generate.py`). Weather tests only safety while it lasts (`weather.py`). Scenarios combine faults in ways
-that chance would not (`scenarios.py`). Nodes that report their effects mostly get the simulator's cases,
-which have weather and scenarios of their own (`dense.py`).
+that chance would not (`scenarios.py`), and storms let them meet each other (`storms.py`). Nodes that report
+their effects mostly get the simulator's cases, which have weather and scenarios of their own (`dense.py`).
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ from .coverage import Feature, features_of
 from .dense import DenseCases, calmed, has_dense_cases
 from .generate import CaseGenerator
 from .scenarios import scenario_case, scenarios_of
+from .storms import has_storms, storm_case
 from .weather import weather_case
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
     from pathlib import Path
 
     from .cases import RealCase
@@ -31,8 +32,6 @@ if TYPE_CHECKING:
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
-WEATHER_PERIOD = 3
-"""Of so many cases of servers, the second has weather. If the system has scenarios, one comes after that."""
 EPISODES_PERIOD = 16
 """Beside dense cases, one in so many has episodes. It takes as long as three of them."""
 BLOCK_SEEDS = 100
@@ -116,14 +115,18 @@ class RandomCases:
 
 
 def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase | None:
-    """Return the case of a turn if it is one of weather or of a scenario."""
-    has_scenarios = bool(scenarios_of(generator.space))
-    number, place = divmod(turn, WEATHER_PERIOD + has_scenarios)
-    if place == 1 and generator.space.weather:
-        return weather_case(generator, number, seconds)
-    if place == 2 and has_scenarios:
-        return scenario_case(generator, number, seconds)
-    return None
+    """Return the case of a turn, or None if it is the turn of episodes. They begin and end each round."""
+    space = generator.space
+    a_round: list[Callable[[CaseGenerator, int, float], RealCase] | None] = [
+        None,
+        weather_case if space.weather else None,
+        *([scenario_case] if scenarios_of(space) else []),
+        *([storm_case] if has_storms(space) else []),
+        None,
+    ]
+    number, place = divmod(turn, len(a_round))
+    make = a_round[place]
+    return make(generator, number, seconds) if make else None
 
 
 def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:

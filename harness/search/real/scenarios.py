@@ -51,8 +51,7 @@ def scenarios_of(space: RealSpace) -> list[Scenario]:
         if type(space.faults.get(Partition.name)) is Partition and len(space.system.roles) == 1:
             scenarios.append(cut_off_leader)
         scenarios.append(changes)
-    is_replicated = len(space.system.roles) == 1 and len(next(iter(space.rooms.values()))[0].nodes) > 1
-    if is_replicated and DiskError.name in space.faults and DiskError.name in space.system.tolerated():
+    if space.is_cluster and DiskError.name in space.faults and DiskError.name in space.system.tolerated():
         scenarios.append(failing_disks)
     return scenarios
 

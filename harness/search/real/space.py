@@ -72,6 +72,16 @@ class RealSpace:
         return [name for name, fault in self.faults.items() if isinstance(fault, Maintenance)]
 
     @property
+    def outage_faults(self) -> list[str]:
+        """The faults that only keep nodes away from the others."""
+        return [name for name, fault in self.faults.items() if fault.makes_outage]
+
+    @property
+    def is_cluster(self) -> bool:
+        """Whether the system is several nodes of one role."""
+        return len(self.system.roles) == 1 and len(next(iter(self.rooms.values()))[0].nodes) > 1
+
+    @property
     def pairs(self) -> list[frozenset[str]]:
         """The pairs of faults that can be on at the same time. One of the two must allow that."""
         return [

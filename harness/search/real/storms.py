@@ -1,0 +1,90 @@
+"""Storms: a few kinds of fault strike again and again, and wait neither for each other nor for a recovery.
+
+    partition    PPPPP    PPPP     PPPPPP
+    kill           KK    KKK    K     KKK
+    maintenance  mmmmmmmmmmmmmmmmmmmmmmmm
+
+An episode mostly meets a cluster at rest. In a storm, faults meet elections, restarts and transfers of
+snapshots, and a run has several times as many failovers. The system has to serve again when it is over.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from msgspec import structs
+
+from ...faults.kinds.process import Kill, PowerCut, ProcessFault
+from ..generate.distributions import draws
+from .cases import DENSE, Episode, RealCase
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...faults.plan import PlannedFault
+    from ..generate.distributions import Draws
+    from .generate import CaseGenerator
+    from .space import RealSpace
+
+SECONDS = 20.0
+MAX_RECOVERY_SECONDS = 5.0
+"""A system that claims to need longer would not serve between the faults, so a storm would test nothing."""
+PACE_SECONDS = (1.5, 2.5)
+"""About how long a fault lasts, and then rests, if it is the only kind. Elections mostly take less."""
+MAX_KINDS = 3
+WIDE_SHARE = 0.25
+"""This share of the kills, pauses and the like hits a majority or all nodes."""
+
+
+def has_storms(space: RealSpace) -> bool:
+    """Return whether a system is a cluster that recovers quickly, from faults that can come quickly."""
+    return space.is_cluster and space.system.recovery <= MAX_RECOVERY_SECONDS and bool(_kinds(space))
+
+
+def storm_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
+    """Return a case of at most some seconds. `turn` counts these cases, and chooses their first fault."""
+    case = generator.lightened(generator.blank(may_be_heavy=False))
+    random, kinds, lasts = draws(case.seed, "storm"), _kinds(generator.space), min(SECONDS, seconds)
+    further = [random.choice(kinds) for _ in range(MAX_KINDS - 1) if random.sometimes(0.7)]
+    chosen = dict.fromkeys((kinds[turn % len(kinds)], *further))
+    pace = random.uniform(*PACE_SECONDS)
+    faults = [
+        fault
+        for name in chosen
+        for fault in _stream(generator, case, random, name, lasts, pace=pace, streams=len(chosen))
+    ]
+    faults += (generator.fault(case, task, 0.0, lasts) for task in generator.some_tasks())
+    return replace(case, episodes=(Episode(tuple(sorted(faults, key=lambda fault: fault.instant)), DENSE),))
+
+
+def _kinds(space: RealSpace) -> list[str]:
+    return [
+        name
+        for name, fault in space.faults.items()
+        if fault.makes_outage or (fault.cuts_power and fault.overlaps)
+    ]
+
+
+def _stream(
+    generator: CaseGenerator,
+    case: RealCase,
+    random: Draws,
+    name: str,
+    end: float,
+    *,
+    pace: float,
+    streams: int,
+) -> Iterator[PlannedFault]:
+    """Yield faults of one kind. The more streams there are, the longer each rests."""
+    space = generator.space
+    may_be_wide = isinstance(space.faults[name], ProcessFault) and name in space.system.tolerated()
+    at = random.uniform(0, min(pace * (streams - 1), end / 2))
+    while at < end:
+        # A short cut or pause is only a delay, but a short kill is a whole restart.
+        lasts = pace * random.uniform(0.1 if isinstance(space.faults[name], Kill | PowerCut) else 0.6, 1.2)
+        fault = generator.fault(case, name, at, lasts)
+        if may_be_wide and random.sometimes(WIDE_SHARE):
+            fault = structs.replace(fault, target=random.choice(["majority", "all"]))
+        yield fault
+        at += lasts + pace * streams * random.uniform(0.2, 0.8)
