@@ -15,6 +15,7 @@ import resource
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -34,9 +35,9 @@ BATCH = 500
 """Runs of a system's turn, which is one search."""
 
 
-def simulated(system: str, first: int) -> dict[str, Any]:
-    """Search a batch of seeds."""
-    found = search(system, (), first, BATCH)
+def simulated(system: str, first: int, end: int) -> dict[str, Any]:
+    """Search a batch of seeds, but none from `end` on."""
+    found = search(system, (), first, min(BATCH, end - first))
     alarms = {each.seed: "; ".join(each.broken.values()) for each in found.findings}
     alarms |= dict.fromkeys(found.unrepeated, "a violation that did not come back")
     return {"runs": found.runs, "alarms": alarms, "undecided": found.undecided}
@@ -55,13 +56,11 @@ def on_processes(system: str, seed: int) -> dict[str, Any]:
     }
 
 
-WORK = {"sim": simulated, "local": on_processes}
-
-
-def take(turn: tuple[str, str, int]) -> dict[str, Any]:
+def take(turn: tuple[str, str, int], end: int) -> dict[str, Any]:
     """Take a system's turn: a batch of seeds, or a run on processes."""
     system, on, seed = turn
-    return {"system": system, "on": on, "seed": seed, **WORK[on](system, seed)}
+    result = simulated(system, seed, end) if on == "sim" else on_processes(system, seed)
+    return {"system": system, "on": on, "seed": seed, **result}
 
 
 def table(found: Sequence[dict[str, Any]], systems: Sequence[str]) -> Iterator[str]:
@@ -70,7 +69,7 @@ def table(found: Sequence[dict[str, Any]], systems: Sequence[str]) -> Iterator[s
     yield "|---" * 7 + "|"
     for system in systems:
         cells = []
-        for on in WORK:
+        for on in ("sim", "local"):
             turns = [each for each in found if (each["system"], each["on"]) == (system, on)]
             cells.append(sum(each["runs"] for each in turns))
             cells += [sum(len(each[what]) for each in turns) for what in ("alarms", "undecided")]
@@ -104,7 +103,9 @@ def main() -> int:
     seeds = {"local": range(1, asked.runs + 1), "sim": range(FIRST, FIRST + asked.seeds, BATCH)}
     turns = [(system, on, seed) for on in seeds for seed in seeds[on] for system in systems]
     try:
-        for taken in side_by_side(take, [turn for turn in turns if turn not in done], asked.jobs):
+        for taken in side_by_side(
+            partial(take, end=FIRST + asked.seeds), [turn for turn in turns if turn not in done], asked.jobs
+        ):
             keep(asked.results, taken)
     except KeyboardInterrupt:
         sys.exit(f"Interrupted; the same command goes on from {asked.results}.")
