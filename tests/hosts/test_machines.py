@@ -122,7 +122,10 @@ def test_with_sudo_a_server_gets_every_fault_and_no_privilege(machines, runs, wa
     with runs.start("etcd", program, plan, "--rate=50", *machines.options("cloud", "via=openssh")) as run:
         wait_until(runs.fault_is_on, 180)
         status = machines.shell("h2", "cat /proc/$(pidof etcd)/status")
+        launcher = re.search(r"PPid:\t(\d+)", status)[1]
+        launchers_status = machines.shell("h2", f"cat /proc/{launcher}/status")
         run.communicate()
+    assert "CapPrm:\t0000000000000000" in launchers_status
     assert f"Uid:\t{USERS['cloud']}\t{USERS['cloud']}" in status
     assert "CapPrm:\t0000000000000000" in status
     assert set(runs.effects().values()) == {True}, runs.effects()

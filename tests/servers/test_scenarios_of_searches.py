@@ -2,12 +2,13 @@
 
 from dataclasses import replace
 from pathlib import Path
+from statistics import fmean
 
 import pytest
 from msgspec import structs
 
-from splitbrain.runner.pacing import slots_of
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import Progress
 from splitbrain.search.real.space import open_space
@@ -75,16 +76,22 @@ def test_cases_with_weather_vary_like_the_others(etcd, cases):
     assert all(len(case.episodes) > 1 for case in weather)
 
 
-def test_the_fourth_case_is_a_storm_whose_faults_wait_for_no_recovery(etcd, cases):
+def test_the_fourth_case_is_a_storm_of_many_short_faults(etcd, cases):
     (storm,) = cases[3].episodes
     disruptions = [fault for fault in storm.faults if fault.fault not in etcd.tasks]
     assert len(disruptions) >= 5
-    assert len(slots_of(cases[3].plan(etcd).faults)) == 1
+    assert max(fault.lasts for fault in disruptions) < etcd.system.recovery
 
 
 def test_a_system_that_recovers_slowly_gets_no_storm(etcd):
     assert has_storms(etcd)
     assert not has_storms(replace(etcd, system=type("Slow", (etcd.system,), {"recovery": 20.0})))
+
+
+def test_the_first_cases_seldom_repeat_a_combination_of_settings(etcd):
+    space = replace(etcd, variations={"a": [1], "b": [1], "c": [1]})
+    generators = [CaseGenerator(space, seed) for seed in range(30)]
+    assert fmean(len({tuple(generator.blank().settings) for _ in range(6)}) for generator in generators) > 5
 
 
 @pytest.mark.slow

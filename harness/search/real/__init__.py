@@ -22,7 +22,7 @@ A search has time for only dozens of real runs, so it does not leave them all to
   cut-off leader to remove the others, replaces several nodes among other faults, or lets all nodes run on
   after an error of their disks.
 - If it is a cluster that recovers within 5 s, as many runs are storms. Their partitions, kills, pauses and
-  power cuts come every few seconds, and wait for nothing.
+  power cuts come every few seconds, and overlap freely.
 - If the system has several roles, the first run has a dense load and loses many messages.
 - With three nodes or more, every third run ends in a chase, if there is time for one.
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.

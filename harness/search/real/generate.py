@@ -63,7 +63,7 @@ FIRST_RESTARTS, RESTART_SHARE = 2, 0.4
 """The first case begins with so many restarts of all nodes, and this share of the cases ends with one."""
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
 """This share of the cases begins with a series at crash points that were never hit, while there are any."""
-VARIED_SHARES = (0.3, 0.9)
+VARIED_SHARES, SETTINGS_CANDIDATES = (0.3, 0.9), 4
 LIGHT_SHARE, LIGHT_RATE = 0.7, 100.0
 """This share of the cases sends no more operations a second. Load is most of what a run costs, so the machine
 has room for more clusters, and with them for more faults."""
@@ -120,7 +120,7 @@ class CaseGenerator:
         )
         if is_plain:
             case = RealCase(case.seed, space.workloads[0], usual_size, {}, is_heavy=False)
-        self._tried["workload", case.workload] += 1
+        self._tried.update([("workload", case.workload), ("settings", *case.settings)])
         return case
 
     def lightened(self, case: RealCase) -> RealCase:
@@ -272,6 +272,11 @@ class CaseGenerator:
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
 
     def _settings(self) -> dict[str, Any]:
+        """Prefer a combination that no case has had: one that brings a crash at once would do so again."""
+        drawn = [self._random_settings() for _ in range(SETTINGS_CANDIDATES)]
+        return min(drawn, key=lambda settings: self._tried["settings", *settings])
+
+    def _random_settings(self) -> dict[str, Any]:
         """Vary most settings, whose usual values everyone has tested, or few, in case one hides bugs."""
         variations, share = self.space.variations.items(), self._random.choice(VARIED_SHARES)
         return {

@@ -1,11 +1,12 @@
-"""Storms: a few kinds of fault strike again and again, and wait neither for each other nor for a recovery.
+"""Storms: a few kinds of fault strike again and again, without waiting for each other.
 
     partition    PPPPP    PPPP     PPPPPP
     kill           KK    KKK    K     KKK
     maintenance  mmmmmmmmmmmmmmmmmmmmmmmm
 
 An episode mostly meets a cluster at rest. In a storm, faults meet elections, restarts and transfers of
-snapshots, and a run has several times as many failovers. The system has to serve again when it is over.
+snapshots, and a run has several times as many failovers. The run waits for a recovery only when no
+fault or maintenance is on.
 """
 
 from __future__ import annotations

@@ -37,7 +37,7 @@ def faults_of(folder, verdict):
         ("Elected", "reuses-term", 3, "both leader in term 2"),
         ("Elected", "reads-at-start", 1, "LIN"),
         ("Changing", "removes-alone", 3, "LIN"),
-        ("Changing", "forgets-members", 7, "each removed node is known"),
+        ("Changing", "forgets-members", 8, "each removed node is known"),
         ("Alone", "rotates-on-error", 2, "LIN"),
         ("Elected", "trips-watchdog", 24, "the watchdog was fed"),
     ],
