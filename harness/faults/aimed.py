@@ -53,25 +53,32 @@ def among(fault: type[Fault], system: type[System], roles: tuple[str, ...]) -> t
     """Return a fault that hits only nodes of these roles."""
 
     def draw(self: Fault, random: Random, room: Room) -> Draw:
-        own = room
+        narrowed = room
         if room.aim and room.aim not in roles:
             rooms = rooms_of(room.cluster, system.serves, room.clock_bound)
-            own = random.choice([other for other in rooms if other.aim in roles])
-            own = own._replace(spare=len(own.nodes) if room.wild else max(1, own.spare))
-        own = own._replace(turn=room.turn, wild=room.wild)
-        target, drawn = fault.draw(self, random, own)
-        if not own.aim or (isinstance(target, str) and target.endswith(f" of {own.aim}")):
+            narrowed = random.choice([candidate for candidate in rooms if candidate.aim in roles])
+            narrowed = narrowed._replace(spare=len(narrowed.nodes) if room.wild else max(1, narrowed.spare))
+        narrowed = narrowed._replace(turn=room.turn, wild=room.wild)
+        target, drawn = fault.draw(self, random, narrowed)
+        if not narrowed.aim or (isinstance(target, str) and target.endswith(f" of {narrowed.aim}")):
             return Draw(target, drawn)
         if target == "all" and len(roles) > 1:
             return Draw(tuple(node for role in roles for node in room.cluster.sets[role]), drawn)
         if target is None or target in room.cluster.leaders:  # it would choose among all nodes
-            leaderless = type(own.cluster)(own.cluster.members, (), own.cluster.message_samples)
-            target, drawn = fault.draw(self, random, own._replace(cluster=leaderless, wild=False))
+            leaderless = type(narrowed.cluster)(
+                narrowed.cluster.members, (), narrowed.cluster.message_samples
+            )
+            target, drawn = fault.draw(self, random, narrowed._replace(cluster=leaderless, wild=False))
         if isinstance(target, tuple):
             return Draw(
-                target if set(target) <= set(own.nodes) else (own.nodes[room.turn % len(own.nodes)],), drawn
+                target
+                if set(target) <= set(narrowed.nodes)
+                else (narrowed.nodes[room.turn % len(narrowed.nodes)],),
+                drawn,
             )
-        return Draw(own.target(target) if target in QUANTITIES else target or own.target("one"), drawn)
+        return Draw(
+            narrowed.target(target) if target in QUANTITIES else target or narrowed.target("one"), drawn
+        )
 
     return _drawing(fault, draw)
 

@@ -123,8 +123,8 @@ def aim_at_crash_points(
 
 
 def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
-    others = (other for other in plan.faults if other is not entry)
-    return any(other.instant < entry.planned_end and entry.instant < other.planned_end for other in others)
+    others = (fault for fault in plan.faults if fault is not entry)
+    return any(fault.instant < entry.planned_end and entry.instant < fault.planned_end for fault in others)
 
 
 def as_series(

@@ -33,19 +33,19 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
             f"{name!r} is not the name of a fault. To set a fault's parameters, write them in a fault plan, "
             "and pass that with --plan."
         )
-    own = parts.faults_of_servers(system) if is_adapter(system) else {}
-    if plain in own:
-        found = registry.Plugin(plain, plain, None, own[plain])
+    adapters_faults = parts.faults_of_servers(system) if is_adapter(system) else {}
+    if plain in adapters_faults:
+        found = registry.Plugin(plain, plain, None, adapters_faults[plain])
     elif can(system, RUNNING_SYSTEM):
         raise UsageError(
             f"A running system has only the faults that you define, and {plain!r} is none"
-            f"{meant(plain, own)}; add --begin '{plain}=COMMAND'."
+            f"{meant(plain, adapters_faults)}; add --begin '{plain}=COMMAND'."
         )
     else:
-        found = registry.find("faults", plain, beside=beside, others=own)
+        found = registry.find("faults", plain, beside=beside, others=adapters_faults)
     if aim is not None:
         return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
-    if plain in own and found.value is not Stop:
+    if plain in adapters_faults and found.value is not Stop:
         return found
     if len(roles := roles_exposed_to(system, plain, found.value)) < len(system.roles):
         return replace(found, value=among(found.value, system, roles))

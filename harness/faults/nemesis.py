@@ -272,7 +272,7 @@ class Nemesis:
         entry = series.next_strike(now, self._served(), self._nodes.down) if due else None
         if last is not None and last.phase is Phase.ARMED and (entry is not None or series.withdrawn):
             self._disarm(last, now)
-            self._say(last, "withdrawn", now)
+            self._log(last, "withdrawn", now)
             last.phase = Phase.OVER
             del self.status.occurrences[last.entry.id]
         if entry is not None:
@@ -293,7 +293,7 @@ class Nemesis:
     def _arm(self, each: Occurrence, when: Trigger, now: int) -> None:
         """Arm a trigger on every watched node that runs; the others are armed when they are up."""
         each.phase = Phase.ARMED
-        self._say(each, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
+        self._log(each, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
         for node in self._watched(each):
             if when.on_disk or node not in self._nodes.down:
                 self._arm_on(node, each, now)
@@ -337,7 +337,7 @@ class Nemesis:
         each.triggered_by = {"node": event.node, "effect": event.effect}
         if event.where is not None:
             each.triggered_by = {**each.triggered_by, "where": event.where}
-        self._say(each, "fired", now, **each.triggered_by)
+        self._log(each, "fired", now, **each.triggered_by)
         self._disarm(each, now)
         self._begin(each, now)
 
@@ -378,7 +378,7 @@ class Nemesis:
             begun, ended = Evidence(links_were_used), Evidence(actions_succeeded("end"))
             injection = replace(injection, took_effect=begun, has_ended=ended)
         each.injection, each.phase = injection, Phase.BEGINNING
-        self._say(each, "begin", now, nodes=list(injection.nodes), actions=actions)
+        self._log(each, "begin", now, nodes=list(injection.nodes), actions=actions)
         self._record(entry.fault, {"id": entry.id, "phase": "begin", "nodes": list(injection.nodes)}, now)
         if each.on_disk:
             # The triggering node is held in a call, and its peers may be unable to come up without it.
@@ -392,7 +392,7 @@ class Nemesis:
         assert each.injection is not None
         each.phase, each.began = Phase.ON, now
         each.due = now if self._closing else max(now, each.ends(now))
-        self._say(each, "on", now)
+        self._log(each, "on", now)
         if each.triggered is not None:
             self._release(each.triggered, now, on_disk=each.on_disk)
         evidence, left = each.injection.took_effect, (each.due - now) / SECOND
@@ -412,7 +412,7 @@ class Nemesis:
         each.watch.stop()
         each.took_effect, each.ended, each.phase = each.watch.verdict, now, Phase.ENDING
         actions = each.injection.end
-        self._say(each, "end", now, actions=[action_to_json(action) for action in actions])
+        self._log(each, "end", now, actions=[action_to_json(action) for action in actions])
         self._carry_out(each, "end", actions, now)
 
     def _off(self, each: Occurrence, now: int) -> None:
@@ -420,7 +420,7 @@ class Nemesis:
         each.cleared, each.phase = now, Phase.ENDED
         value = {"id": each.entry.id, "phase": "end", "nodes": list(each.injection.nodes)}
         self._record(each.entry.fault, value, now)
-        self._say(each, "off", now)
+        self._log(each, "off", now)
         evidence, sight = each.injection.has_ended, self._sight(each, ended=True)
         each.watch = Watch(
             "off",
@@ -443,14 +443,14 @@ class Nemesis:
             each.took_effect, each.error = False, each.error or record.lapsed
             record = each.record()
         seen = {"took_effect": record.took_effect, "has_ended": has_ended, "evidence": list(record.evidence)}
-        self._say(each, "observed", now, **seen)
+        self._log(each, "observed", now, **seen)
 
     def _abandon(self, each: Occurrence, error: str, now: int) -> None:
         """Give up a fault that never began."""
         each.error, each.took_effect, each.phase = error, False, Phase.OVER
         if each.triggered is not None:
             self._release(each.triggered, now, on_disk=each.on_disk)
-        self._say(each, "abandoned", now, error=error)
+        self._log(each, "abandoned", now, error=error)
 
     # Acting.
 
@@ -496,9 +496,9 @@ class Nemesis:
     def _sight(self, each: Occurrence, *, ended: bool = False) -> Sight:
         return sight_over(self._nodes, lambda: self._others(each), ended=ended)
 
-    def _others(self, than: Occurrence) -> list[Occurrence]:
+    def _others(self, occurrence: Occurrence) -> list[Occurrence]:
         """Return the other faults that may have an effect now."""
-        return [each for each in self.status.in_phase(*ACTIVE) if each is not than]
+        return [each for each in self.status.in_phase(*ACTIVE) if each is not occurrence]
 
-    def _say(self, each: Occurrence, phase: str, now: int, **fields: Any) -> None:
+    def _log(self, each: Occurrence, phase: str, now: int, **fields: Any) -> None:
         self._journal({"time": now, "id": each.entry.id, "fault": each.entry.fault, "phase": phase, **fields})

@@ -174,7 +174,7 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
         spec = parts.fit_for_trials(spec, resolved)
     spec, programs = source_of_launches(resolved, spec).check()
     _usable(resolved.faults, spec.on, resolved.system)
-    with _own(resolved.faults):
+    with _blaming_faults(resolved.faults):
         validate_plan(spec.plan, resolved.faults, resolved.cluster(spec))
         for entry in spec.plan.faults:
             fault = resolved.faults[entry.fault].with_parameters(entry)
@@ -271,7 +271,7 @@ def _workload(system: type[System], asked: str | None) -> str:
 
 
 @contextlib.contextmanager
-def _own(faults: Mapping[str, Fault]) -> Iterator[None]:
+def _blaming_faults(faults: Mapping[str, Fault]) -> Iterator[None]:
     """Attribute exceptions in the block to custom faults."""
     with contextlib.ExitStack() as stack:
         for fault in faults.values():
@@ -306,8 +306,8 @@ def _bug(system: type[System], name: str) -> Bug:
         return find_bug(system, name)
     except ValueError as error:
         owners = [each for each in registry.names("systems") if _has_bug(each, name)]
-        told = f" {' and '.join(owners)} {'has' if len(owners) == 1 else 'have'} {name!r}." if owners else ""
-        raise UsageError(f"{error}{told}") from error
+        hint = f" {' and '.join(owners)} {'has' if len(owners) == 1 else 'have'} {name!r}." if owners else ""
+        raise UsageError(f"{error}{hint}") from error
 
 
 def _has_bug(system: str, name: str) -> bool:
@@ -391,7 +391,7 @@ def _plan(
     _usable(faults, spec.on, system)
     cluster = Cluster(spec.members_of(system), tuple(system.leaders))
     recovery = system.recovery if options.fault_interval is None else options.fault_interval - SLACK_GAP
-    with _own(faults):
+    with _blaming_faults(faults):
         plan = draw_plan(
             faults,
             cluster,
@@ -479,5 +479,5 @@ def _options_for(workload: str, system: type[System], options: Mapping[str, Any]
     """Return a workload's options, of those that a system gives for all its workloads or for each by name."""
     # A subclass may narrow `workloads`, and still inherit the options of the others.
     known = {name for base in system.__mro__ for name in getattr(base, "workloads", ())}
-    by_name = options and all(name in known and isinstance(own, dict) for name, own in options.items())
+    by_name = options and all(name in known and isinstance(values, dict) for name, values in options.items())
     return options.get(workload, {}) if by_name else options

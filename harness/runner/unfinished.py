@@ -91,9 +91,9 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
     try:
         with locked(work):
             if is_in_use(work):  # or else this file system has no locks, and others' folders only seem idle
-                for other in [each for pattern in SCRATCH for each in store.glob(pattern)]:
-                    if runs_in(other) and not is_in_use(other):
-                        _empty(other, store)
+                for scratch in [each for pattern in SCRATCH for each in store.glob(pattern)]:
+                    if runs_in(scratch) and not is_in_use(scratch):
+                        _empty(scratch, store)
             yield work
     finally:
         await_runs(work)

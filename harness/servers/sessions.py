@@ -195,8 +195,8 @@ class Session:
             # Only an unknown outcome brings a new session, and the library may be left in mid-request.
             self.disconnect()
         if isinstance(error, PROGRAMMING_ERRORS):
-            told = blame(type(self._adapter), method, error)
-            return Complete(outcome, error=told, fields={ADAPTERS_MISTAKE: True})
+            mistake = blame(type(self._adapter), method, error)
+            return Complete(outcome, error=mistake, fields={ADAPTERS_MISTAKE: True})
         return Complete(
             outcome, error=error_text(error, self.node.endpoint.scrub if self.node.endpoint else str)
         )

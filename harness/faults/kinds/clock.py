@@ -164,10 +164,12 @@ def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
     """Return a reason, by id, for each clock fault whose kind never moved a clock enough to count."""
     found: dict[str, str] = {}
     for kind in (ClockJump.name, ClockSkew.name):
-        own = [each for each in records if each.fault == kind and each.took_effect]
-        settings = [line for each in own for line in each.evidence if "rate" in line]
+        effective = [each for each in records if each.fault == kind and each.took_effect]
+        settings = [line for each in effective for line in each.evidence if "rate" in line]
         if all(line["rate"] == 1 and abs(line.get("offset", 0)) < MIN_STEP_SECONDS for line in settings):
-            found |= {each.id: f"no {kind} moved a clock by {MIN_STEP_SECONDS:g} s or more" for each in own}
+            found |= {
+                each.id: f"no {kind} moved a clock by {MIN_STEP_SECONDS:g} s or more" for each in effective
+            }
     return found
 
 

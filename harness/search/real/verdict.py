@@ -169,10 +169,10 @@ def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
         ]
     seen = [each for each in case_run.occurrences if each.get("took_effect", True) and each["ended"]]
     return [
-        ([one["fault"], other["fault"]], one["ended"] - one["began"])
-        for one in seen
-        for other in seen
-        if other["began"] <= one["began"] < other["ended"]
+        ([later["fault"], earlier["fault"]], later["ended"] - later["began"])
+        for later in seen
+        for earlier in seen
+        if earlier["began"] <= later["began"] < earlier["ended"]
     ]
 
 
@@ -196,7 +196,9 @@ def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
     unused = Counter(name for each in lists for name in each["faults"])
     return {
         "faults": [name for name, runs in unused.items() if runs == len(lists)],
-        "roles": {fault: sorted(role for of, role in spared if of == fault) for fault, _ in sorted(spared)},
+        "roles": {
+            fault: sorted(role for name, role in spared if name == fault) for fault, _ in sorted(spared)
+        },
         "values": list(dict.fromkeys(kind for each in lists for kind in each["values"])),
     }
 

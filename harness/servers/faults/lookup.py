@@ -36,7 +36,9 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     assert issubclass(system, Servers)
     if can(system, RUNNING_SYSTEM):
         role, commands = next(iter(system.roles)), getattr(system, "splitbrain_commands", {})
-        return {name: shell_fault(name, role, is_aimed=own.is_aimed) for name, own in commands.items()}
+        return {
+            name: shell_fault(name, role, is_aimed=command.is_aimed) for name, command in commands.items()
+        }
     reserved = {*registry.names("faults")} - {*CONNECTION_FAULTS}  # these came later
     for name in system.maintenance_tasks.keys() & reserved:
         raise UsageError(f"The maintenance task {name} of {system.name} has the name of a fault; rename it.")
