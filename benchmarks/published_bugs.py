@@ -90,7 +90,7 @@ SEARCHES: dict[str, tuple[RunOptions, dict[str, Symptom]]] = {
             "a listing omits a key": Symptom("list nothing"),
             "a rejoining node answers 404": Symptom("^LIN read .*(get|got|read) null"),
             "If-Match on a deleted key": Symptom(
-                r"^LIN read .*(began its cas|(: |explains )cas [^,(]*\()", workload="objects"
+                r"^LIN read .*(began its cas|: cas [^,(]*\()", workload="objects"
             ),
         },
     ),

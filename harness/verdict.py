@@ -81,7 +81,7 @@ GATES = {
     "harness-sound": "the harness itself had no error",
     "trace-repeats": "the simulation produced the same trace in another process",
     "ran-to-its-end": "the run was not cut short",
-    "seeded-bug-found": "the bug that was seeded was found",
+    "seeded-bug-found": "the seeded bug has any effect",
     "built-program-ran": "the nodes ran the program that the adapter built",
     "files-complete": "the run's files are complete and unchanged",
 }
@@ -355,7 +355,8 @@ def _reason(
         if check.valid is valid:
             return check.reason
     failed = [gate.gate for gate in gates if not gate.held]
+    unproved = GATES.get(failed[0], "the test was sound")
     return (
-        f"No violation was found, but the run proves nothing: {len(failed)} of {len(gates)} sanity checks "
-        f"failed ({', '.join(failed)})."
+        f"No violation was found, but the run proves nothing. It does not show that {unproved} "
+        f"(sanity {'check' if len(failed) == 1 else 'checks'} {', '.join(failed)})."
     )

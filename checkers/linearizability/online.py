@@ -193,7 +193,10 @@ class Stream:
         operation_text = (
             f"{show_name(stuck.f)} {show(stuck.result)} (process {stuck.process}, position {stuck.invoked})"
         )
-        summary = f"{where} not linearizable: no order of the earlier operations explains {operation_text}."
+        summary = (
+            f"{where} not linearizable: {operation_text} has a result that is impossible in any order of "
+            "the earlier operations."
+        )
         return Violation(
             KIND, summary, {"key": held.key, "stuck": stuck.invoked, "states": list(states)[:10]}
         )

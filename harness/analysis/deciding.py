@@ -110,8 +110,7 @@ def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: 
     kind = f"the model {models[0].name}" if len(models) == 1 else "the model that fits the other operations"
     raise UsageError(
         f"{history.source}: The operation at {place} is called {show_name(name)}, and {kind} has no such"
-        " function. Name another model with --model, or correct the name with --rename or in the file of"
-        " --reading."
+        " function. Name another model with --model, or correct the operation's name with --rename."
     ) from mismatch
 
 

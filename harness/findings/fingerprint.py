@@ -3,8 +3,9 @@
 Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
 
     in a history    its anomaly of isolation, or that a value written once appears twice
-    in notes        the kinds of the notes, in the order in which the violation cites them, except for LC and
-    LM a crash         the exception, and the innermost functions of the system's own code
+    in notes        the kinds of the notes, in the order in which the violation cites them. Of a lost entry or
+                    diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
+    a crash         the exception, and the innermost functions of the system's own code
 
 That is the *symptom*, and its ID is all that a simulated failure has. Real servers have many more ways to
 fail, so their violations carry a *signature* (`judging/signatures.py`), which extends the ID:

@@ -123,6 +123,8 @@ def _anomaly(name: str) -> str:
     plain = name.removesuffix(levels.PROCESS).removesuffix(levels.REALTIME)
     if plain != name:
         return f"{'stale read' if plain == 'G-single' else 'transactions out of order'} ({name})"
+    if name == "incompatible-order":
+        return "two reads of a list that disagree about its order"
     if name in levels.ANOMALIES:
         return levels.ANOMALIES[name] + f" ({name})" * name.startswith("G")
     return f"isolation anomaly ({name})" if name.startswith("G") else name.replace("-", " ")
@@ -135,9 +137,11 @@ def _wrong_answer(evidence: Mapping[str, Any]) -> str:
         return str(evidence.get(SYMPTOM, MISSED_WRITE))
     if (blamed := _blamed(evidence)) is None:
         return ""
-    if blamed.get("f") in READS and is_alone(evidence):
-        return UNWRITTEN
-    return f"wrong answer to the operation {blamed.get('f')}"
+    if blamed.get("f") in READS:
+        return UNWRITTEN if is_alone(evidence) else "read of a state that can't have existed at the time"
+    if blamed.get("f") == "propose":
+        return "a decision that contradicts another, or that nobody proposed"
+    return f"impossible result of {blamed.get('f')}"
 
 
 def _blamed(evidence: Mapping[str, Any]) -> Mapping[str, Any] | None:

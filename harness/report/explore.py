@@ -70,7 +70,8 @@ def render_campaign(
         files = [each["file"] for each in verdict["undecided"]["seeds"] if each["file"]]
         commands = [command_line("repeat", "replay", file) for file in files[: None if verbose else 1]]
         if verdict["runs"] and not commands:
-            commands = [f"next:   add --seed {verdict['first_seed'] + verdict['runs']} to search further"]
+            unused = verdict["first_seed"] + verdict["runs"]
+            commands = [f"next:   add --seed {unused} to search on without repeating runs"]
         if verdict["valid"] is True:
             measure = command_line("worth", "mutate", verdict["system"])
             commands.append(f"{measure}   # which small mistakes a search would miss")

@@ -40,7 +40,9 @@ def _completed(observed: Mapping[str, Any]) -> str:
 
 FAILURES: dict[str, Callable[[Any], str]] = {
     "operations-completed": _completed,
-    "operations-overlapped": lambda seen: f"no two of the {plural(seen['of'], 'operation')} were concurrent",
+    "operations-overlapped": lambda seen: (
+        f"no two of the {plural(seen['of'], 'operation')} were concurrent; raise --concurrency or --rate"
+    ),
     "protocol-moved": lambda seen: (
         f"no node reported the event {listed([k for k, count in seen.items() if not count], 'or')}"
     ),

@@ -62,8 +62,10 @@ class SearchExplanation:
                 f"{stuck} came after {names.name(self._start)}, which {verb} {state},"
                 " and nothing in between explains it"
             )
-        since = "" if self._start is None else f" since {names.name(self._start)}"
-        clause = f"no order of the {'operations' if since else 'earlier operations'}{since} explains {stuck}"
+        earlier = (
+            "earlier operations" if self._start is None else f"operations since {names.name(self._start)}"
+        )
+        clause = f"{stuck} has a result that is impossible in any order of the {earlier}"
         states = self._cut.states
         unclear = len(states) > _FEW_STATES or any(map(names.is_hidden, states))
         if unclear or not self._alone or self._overlaps():

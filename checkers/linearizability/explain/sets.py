@@ -59,7 +59,8 @@ class Sets(DataType):
         del origin
         if refutation.rule != "element":
             return None
-        return f"no order of the earlier operations explains {names.name(refutation.core[0])}"
+        blamed = names.name(refutation.core[0])
+        return f"{blamed} has a result that is impossible in any order of the earlier operations"
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
         """Return the element, and whether it was there or changed."""

@@ -74,10 +74,10 @@ def other_size(spec: RunSpec, system: type[System]) -> str:
     """Say so if a search or the shrinker gave a simulated run another number of nodes than the system has."""
     if spec.operations is None and spec.environment in (EVEN, USUAL):  # as `run` makes it, on any backend
         return ""
-    told = []
+    sizes = []
     for name, role in system.roles.items():
         count, usual = sum(each.role == name for each in spec.members), role.count * role.groups
         noun = f"`{name}` node" if len(system.roles) > 1 else "node"
         if count != usual:
-            told.append(f"{count} {noun}{'s' * (count != 1)} instead of the usual {usual}")
-    return f"This run has {' and '.join(told)}." if told else ""
+            sizes.append(f"{count} {noun}{'s' * (count != 1)} instead of the usual {usual}")
+    return f"splitbrain gave this run {' and '.join(sizes)}." if sizes else ""

@@ -125,8 +125,8 @@ TYPES = {
         Mutex,
         [done(0, "acquire"), done(1, "acquire"), done(0, "release"), done(1, "release")],
         (
-            "no order of the earlier operations explains acquire (process 1, position 2):"
-            " they leave a held lock."
+            "acquire (process 1, position 2) has a result that is impossible in any order of"
+            " the earlier operations: they leave a held lock."
         ),
     ),
     "a lock that a stranger releases": (
@@ -141,16 +141,16 @@ TYPES = {
         ReentrantLock,
         [done(0, "acquire"), done(0, "acquire"), done(0, "release"), done(1, "acquire")],
         (
-            "no order of the earlier operations explains acquire (process 1, position 6):"
-            " they leave a lock held by process 0."
+            "acquire (process 1, position 6) has a result that is impossible in any order of"
+            " the earlier operations: they leave a lock held by process 0."
         ),
     ),
     "a token twice": (
         FencedLock,
         [read(0, 5, "acquire"), done(0, "release"), read(1, 5, "acquire")],
         (
-            "no order of the operations since acquire -> 5 (process 0, position 0) explains acquire -> 5"
-            " (process 1, position 4): they leave a free lock, last token 5."
+            "acquire -> 5 (process 1, position 4) has a result that is impossible in any order of the"
+            " operations since acquire -> 5 (process 0, position 0): they leave a free lock, last token 5."
         ),
     ),
     "a counter that lost": (
@@ -169,8 +169,9 @@ TYPES = {
             read(1, {"a": 9, "b": 4}),
         ],
         (
-            'no order of the operations since read {"a": 9, "b": 1} (process 0, position 0) explains read'
-            ' {"a": 9, "b": 4} (process 1, position 4): the total is 13 and should be 10.'
+            'read {"a": 9, "b": 4} (process 1, position 4) has a result that is impossible in any order of'
+            ' the operations since read {"a": 9, "b": 1} (process 0, position 0):'
+            " the total is 13 and should be 10."
         ),
     ),
     "a list in the other order": (
@@ -181,7 +182,8 @@ TYPES = {
             done(2, "txn", [["r", "x", None]], [["r", "x", [2, 1]]]),
         ],
         (
-            "no order of the earlier operations explains txn r x [2, 1] (process 2, position 4):"
+            "txn r x [2, 1] (process 2, position 4) has a result that is impossible in any order of"
+            " the earlier operations:"
             ' they leave {"x": [1, 2]}.'
         ),
     ),
@@ -212,7 +214,7 @@ def test_what_was_deleted_is_not_said_to_have_been_there_once():
 def test_what_others_left_is_not_said_of_a_call_that_ran_beside_them():
     asked, answered = read(0, 2)
     summary, _ = told(Counter, [asked], done(1, "add", 3), done(1, "add", 4), [answered])
-    assert "no order of the earlier operations explains" in summary
+    assert "impossible in any order of the earlier operations" in summary
     assert "they leave" not in summary
 
 
