@@ -88,7 +88,7 @@ class LiveLine:
             self._since = Sample(elapsed, completed)
         speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
         counts = f"ok {ok:,}  failed {fail:,}  unknown {info:,}"
-        on = f"faults: {', '.join(faults)}" if faults else PHASES.get(phase, phase) or "no faults"
+        on = f"faults: {', '.join(faults)}" if faults else PHASES.get(phase, phase) or "no faults now"
         times = f"{elapsed:5.1f}/{duration:.1f} s"
         if not duration or elapsed > duration:  # a run waits for its system as long as that takes
             times = f"{elapsed:5.1f} s".ljust(len(times) if duration else 0)

@@ -166,7 +166,10 @@ def test_a_witness_says_where_when_and_under_which_faults(invalid, faults, told)
 
 @pytest.mark.parametrize(
     ("began", "ended", "told"),
-    [(1.0, 2.1, "right after pause (n1), which began at 1.000 s."), (2.1, 4.0, "just as pause (n1) began.")],
+    [
+        (1.0, 2.1, "right after pause (n1), which lasted from 1.000 s to 2.100 s."),
+        (2.1, 4.0, "just as pause (n1) began."),
+    ],
 )
 def test_a_node_never_acts_during_its_own_pause(invalid, began, ended, told):
     pause = {

@@ -245,9 +245,9 @@ class Explanation:
                     ),
                     never,
                 ]
-            failed = f"The {refused.f} at {refused.place} failed: it did not happen"
+            failed = f"The {refused.f} at {refused.place} failed, so it did not store this value"
             return [
-                f"{failed}. (If it may have happened, as after a timeout, record it as info.)",
+                f"{failed}. (If it only timed out, give it the type `info` in the history, not `fail`.)",
                 never,
             ]
         start, sentences = self.names.brief(self.start), []

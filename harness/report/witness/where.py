@@ -110,7 +110,7 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
     if stop.ended is None or moment - stop.began < stop.ended - moment:
         clause = f"just as {stop.text} began"
     else:
-        clause = f"right after {stop.text}, which began at {clock(stop.began)}"
+        clause = f"right after {stop.text}, which lasted from {clock(stop.began)} to {clock(stop.ended)}"
     on = [each for each in others if each.is_on(moment, moment)]
     if len(on) > 1:
         return f"{clause}, and during {len(on)} other faults"
