@@ -50,6 +50,16 @@ def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch
     assert answers[-1] is has_room
 
 
+@pytest.mark.parametrize(("ended", "has_room"), [(0, False), (1, True)])
+def test_there_are_no_more_clusters_than_cores_until_a_run_has_ended(monkeypatch, ended, has_room):
+    machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}
+    for name in machine:
+        monkeypatch.setattr(runs, name, partial(machine.get, name))
+    capacity = runs.Capacity(None)
+    machine.update(monotonic=2, _idle_seconds=4)
+    assert capacity.has_room(2, ended=ended) is has_room
+
+
 @pytest.mark.parametrize(
     ("throughput", "causes", "expected"), [(40, [], True), (400, [], False), (40, ["interrupted"], False)]
 )

@@ -54,6 +54,8 @@ class Capacity:
 
     A cluster that is starting, or whose clients wait out a fault, leaves the machine idle for a while. So one
     more starts only if there is also room on average, by what clusters have needed while they were at work.
+    Only a whole run shows that, so a search of servers begins with at most one cluster for each core, and may
+    have one more for each run that has ended.
     """
 
     def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
@@ -65,8 +67,8 @@ class Capacity:
         self._load_factor = math.inf
         """How many times the usual load a run may have."""
 
-    def has_room(self, running: int, *, are_at_work: bool = True) -> bool:
-        """Return whether another cluster may start beside the running ones."""
+    def has_room(self, running: int, *, are_at_work: bool = True, ended: float = math.inf) -> bool:
+        """Return whether another cluster may start beside the running ones, after some runs have `ended`."""
         if self._jobs is not None:
             return running < self._jobs
         now, pace = monotonic(), self._pace
@@ -79,7 +81,9 @@ class Capacity:
         spare = (idle - self._idle) / (now - self._since)
         self._since, self._idle = now, idle
         self._demands.append((cores() - spare) / running)
-        fits = not pace.starts_slowly or (running + NEEDED_SHARE) * fmean(self._demands) <= cores()
+        fits = not pace.starts_slowly or (
+            running < cores() + ended and (running + NEEDED_SHARE) * fmean(self._demands) <= cores()
+        )
         return running < self._most and spare >= pace.spare and fits
 
     def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:

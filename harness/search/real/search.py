@@ -181,7 +181,9 @@ class RealSearch:
         if not (follow_up or has_new_cases) or (needs_the_machine and clusters):
             return False
         are_at_work = all(_is_at_work(process.store) for process in clusters)
-        if not self._capacity.has_room(len(clusters), are_at_work=are_at_work):
+        if not self._capacity.has_room(
+            len(clusters), are_at_work=are_at_work, ended=len(self.progress.case_runs)
+        ):
             return False
         if follow_up is not None:
             self._agenda.begin(follow_up)
