@@ -94,6 +94,11 @@ def test_the_first_cases_seldom_repeat_a_combination_of_settings(etcd):
     assert fmean(len({tuple(generator.blank().settings) for _ in range(6)}) for generator in generators) > 5
 
 
+def test_the_further_clients_of_a_heavy_load_come_with_more_patience(etcd, cases):
+    usual = etcd.usual[cases[0].workload].spec.operation_timeout
+    assert usual < replace(cases[0], is_heavy=True).options(etcd).operation_timeout < etcd.system.recovery / 2
+
+
 @pytest.mark.slow
 def test_each_of_these_cases_can_be_run(etcd, cases):
     for case in cases:

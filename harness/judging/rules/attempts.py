@@ -40,6 +40,7 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     node: str
     f: str
     key: Any = None
+    process: Any = None
     invoked: int
     ended: int = FOREVER
     status: str

@@ -16,7 +16,7 @@ Otherwise it makes the run unknown.
 
 A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
 window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
-as long.
+as long, or while they only hit clients that are slow to connect.
 """
 
 from __future__ import annotations
@@ -354,12 +354,12 @@ def _without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
     working = {(attempt.node, attempt.kind) for attempt in attempts if attempt.served}
     return [
         attempt
-        for (node, kind, _), own in by_key.items()
-        if len(own) < MIN_REFUSALS
+        for (node, kind, _), of_key in by_key.items()
+        if len(of_key) < MIN_REFUSALS
         or kind not in NEVER_REFUSED
         or (node, kind) not in working
-        or any(attempt.served for attempt in own)
-        for attempt in own
+        or any(attempt.served for attempt in of_key)
+        for attempt in of_key
     ]
 
 
@@ -435,7 +435,32 @@ def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
             Cause.DID_NOT_SERVE,
             ("the system may only have become slow; to fail a run for that, set a bound with --require"),
         )
+    if _are_slow_to_connect(facts, rise):
+        return Excuse(
+            Cause.DID_NOT_SERVE,
+            "only clients that had to connect first timed out, and some of them got through; raise "
+            "--operation-timeout, or lower --concurrency",
+        )
     return None
+
+
+def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
+    """Return whether connected clients were served, while new ones timed out, but not all of them.
+
+    After a timeout a client connects again. If its library works hard for that, many such clients keep each
+    other timing out, however well the system does. A server that accepts no connection lets none through.
+    """
+    began: dict[object, int] = {}
+    for attempt in facts.attempts.all.invoked_during(0, rise.window.end):
+        began.setdefault(attempt.process, attempt.invoked)
+    connecting = [attempt for attempt in rise.attempts if attempt.invoked == began.get(attempt.process)]
+    connected = [attempt for attempt in rise.attempts if attempt.invoked != began.get(attempt.process)]
+    return (
+        bool(connected)
+        and Share.among(connected).rate < MIN_RISE
+        and any(attempt.served for attempt in connecting)
+        and median(attempt.ended - attempt.invoked for attempt in rise.failures) >= MIN_WINDOW
+    )
 
 
 def _are_only_slow(attempts: Sequence[Attempt]) -> bool:

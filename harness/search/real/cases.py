@@ -111,8 +111,13 @@ class RealCase:
         if not self.is_heavy:
             return replace(options, rate=self.rate or options.rate)
         usual = space.usual[self.workload].spec
+        # More clients wait longer for each other. With the usual timeout they would only keep reconnecting.
+        patient = min(HEAVY_CLIENTS_FACTOR * usual.operation_timeout, space.system.recovery / 4)
         return replace(
-            options, rate=HEAVY_RATE_FACTOR * usual.rate, concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency
+            options,
+            rate=HEAVY_RATE_FACTOR * usual.rate,
+            concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency,
+            operation_timeout=options.operation_timeout or max(usual.operation_timeout, patient),
         )
 
     def plan(self, space: RealSpace) -> Plan:
