@@ -122,8 +122,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
 
 def _note_write() -> None:
     """Tell each session for which this thread may be working that a request may have left."""
-    if getattr(_this_thread, "is_claimed", False) and (own := _current.get()) is not None:
-        own.may_have_sent = True
+    if getattr(_this_thread, "is_claimed", False) and (current := _current.get()) is not None:
+        current.may_have_sent = True
         return
     with _sessions_lock:
         for session in _sessions:
@@ -154,8 +154,14 @@ def _noting_writes(send: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _has_open(sockets: set[_Socket]) -> bool:
-    """Forget the sockets that were closed, and return whether any is left."""
-    sockets -= {each for each in tuple(sockets) if not each.is_open()}  # a copy: other threads add to it
+    """Return whether any socket is open, and forget the closed ones on the way.
+
+    It stops at the first: each look lets other threads run, and a library's monitors may have hundreds.
+    """
+    for candidate in tuple(sockets):  # a copy: other threads add to it
+        if candidate.is_open():
+            return True
+        sockets.discard(candidate)
     return bool(sockets)
 
 
