@@ -85,7 +85,7 @@ def _main(words: Sequence[str]) -> int:
         traceback.print_exc()
         sentence, code = "Internal error in splitbrain; see the traceback above.", HARNESS
     if sentence:
-        _say(sentence, code, fields, json_output="--json" in words)
+        _print_error(sentence, code, fields, json_output="--json" in words)
     return code
 
 
@@ -158,7 +158,7 @@ def _discard_output() -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def _say(sentence: str, code: int, fields: dict[str, Any], *, json_output: bool) -> None:
+def _print_error(sentence: str, code: int, fields: dict[str, Any], *, json_output: bool) -> None:
     """Print an error to stderr. With --json it also takes the place of the verdict, with more `fields`."""
     with contextlib.suppress(OSError, ValueError):
         print(f"splitbrain: {sentence}", file=sys.stderr)  # noqa: T201  the one place that ends a command

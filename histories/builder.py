@@ -270,8 +270,8 @@ class HistoryBuilder:
             remarks.append(kafka.REMARK)
         draft = self._draft
         subtracting = decrements(draft)
-        if data_types and (said := use_usual_names(draft, data_types)):
-            remarks.append(said)
+        if data_types and (renamed := use_usual_names(draft, data_types)):
+            remarks.append(renamed)
         if self._unwraps(keyed, has_tuples=has_tuples):
             self._unwrap()
             if keyed == "auto" and not has_tuples:

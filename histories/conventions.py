@@ -186,8 +186,10 @@ def _take_versions(draft: Draft) -> None:
         versions = list(map(_version, actions)) if type(actions) is list else []
         if versions.count(None) < len(versions):
             draft.versions[index] = versions
-            told = zip(actions, versions, strict=True)
-            draft.results[index] = [each if version is None else each[:_ACTION] for each, version in told]
+            versioned = zip(actions, versions, strict=True)
+            draft.results[index] = [
+                each if version is None else each[:_ACTION] for each, version in versioned
+            ]
 
 
 def _follow_answers(draft: Draft) -> None:

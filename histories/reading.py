@@ -309,14 +309,14 @@ def _scanned(
 
 def _with_tested(history: History, file: Path) -> History:
     """Attach the test settings implied by the format or found in the files beside the history."""
-    said = None
+    claim = None
     if history.format in ("polysi", "dbcop"):
-        said = WITHOUT_CLOCK
+        claim = WITHOUT_CLOCK
     elif file.name.startswith("history.") and history.tested is None:
         from .jepsen_store import tested  # noqa: PLC0415 - only a file of this name may lie in a store
 
-        said = tested(file, history.functions)
-    return history if said is None else replace(history, tested=said, notes=(*history.notes, said.remark))
+        claim = tested(file, history.functions)
+    return history if claim is None else replace(history, tested=claim, notes=(*history.notes, claim.remark))
 
 
 def read_entries(

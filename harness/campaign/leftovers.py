@@ -107,7 +107,7 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
         rescue(earlier, store, journal)
     summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
     failing = [each for each in summary.get("findings", ()) if each.get("wanting")]
-    told = {name for each in failing for name in (each["id"], *each["also"], *broader_ids(each["id"]))}
+    reported = {name for each in failing for name in (each["id"], *each["also"], *broader_ids(each["id"]))}
     reason = (
         f"The failure occurred in the campaign {earlier.name}, which was stopped before it could report it."
     )
@@ -119,7 +119,7 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     for run in read_runs(earlier):
         if run.where and not run.bugs:
             nights |= {night.finding: night for night in _nights(run, campaign, started, reason)}
-    record_nights(store, [night for name, night in nights.items() if name not in told])
+    record_nights(store, [night for name, night in nights.items() if name not in reported])
 
 
 def _nights(run: RunResult, campaign: Path, started: str, reason: str) -> Iterator[Night]:

@@ -264,7 +264,7 @@ def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bo
     with Progress() as shown:
         found = search(base, kind, seconds=options["seconds"] or 60.0, progress=shown.searching)
     if found.case is None:
-        seen = ", ".join(f"{other} in {many}" for other, many in found.others.items())
+        seen = ", ".join(f"{symptom} in {many}" for symptom, many in found.others.items())
         also = f" Other violations were seen, which --kind can select: {seen}." if seen else ""
         sentence = (
             f"No {kind} violation in {found.runs} simulated runs like {directory.path}; "

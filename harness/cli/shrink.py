@@ -159,21 +159,21 @@ class Progress:
     def __call__(self, name: str, size: Size, runs: int) -> None:
         """Say how small the case is by now, each time that it got smaller."""
         text = f"{size}, {plural(size.nodes, 'node')}"
-        self._say(f"{text}  (try {runs}, now working on: {name})", text)
+        self._show_progress(f"{text}  (try {runs}, now working on: {name})", text)
 
     def searching(self, runs: int, kinds: Mapping[str, int]) -> None:
         """Say how many runs there were, every hundred."""
         seen = ", ".join(f"{kind} in {many}" for kind, many in kinds.items()) or "nothing yet"
-        self._say(f"{plural(runs, 'run')}, {seen}", str(runs // 100))
+        self._show_progress(f"{plural(runs, 'run')}, {seen}", str(runs // 100))
 
     def futures(self, futures: int, seconds: float) -> None:
         """Say how many reruns were made, every ten seconds."""
-        self._say(f"{plural(futures, 'rerun')} in {seconds:.0f} s", str(seconds // 10))
+        self._show_progress(f"{plural(futures, 'rerun')} in {seconds:.0f} s", str(seconds // 10))
 
     def revisions(self, runs: int, left: int, seconds: float) -> None:
         """Say how many runs of revisions there were and how many commits are left, every ten seconds."""
         line = f"{plural(runs, 'run')} in {seconds:.0f} s, {plural(left, 'commit')} left"
-        self._say(line, f"{seconds // 10} {left}")
+        self._show_progress(line, f"{seconds // 10} {left}")
 
     def __enter__(self) -> Self:
         return self
@@ -183,7 +183,7 @@ class Progress:
         if self._terminal:
             overwrite_line(sys.stderr)
 
-    def _say(self, line: str, news: str) -> None:
+    def _show_progress(self, line: str, news: str) -> None:
         if self._terminal:
             overwrite_line(sys.stderr, line)
         elif news != self._shown:

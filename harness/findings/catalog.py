@@ -314,7 +314,7 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
     merged: list[str] = []
     for each in what:
         path = each.rstrip("/").removeprefix(f"{index.store}/")
-        named = [each] if each in finding.also else [other for other in finding.also if each in other]
+        named = [each] if each in finding.also else [alias for alias in finding.also if each in alias]
         if path in paths:
             runs.append(path)
         elif len(named) == 1:

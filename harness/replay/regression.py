@@ -99,17 +99,17 @@ class Regression:
                 "The recorded run no longer fails, but the bug is still there: a run with slightly "
                 f"different timing fails (run {self.runs})."
             )
-        told = (
+        sentence = (
             f"the test was repeated {self.runs} times with small changes ({self.seeds} seeds), and "
             f"{self.reached} of these runs got into the situation that had failed, and passed"
         )
         if self.result == "gone":
-            return f"The failure is gone: {told}."
+            return f"The failure is gone: {sentence}."
         lacked = f". The closest run had {self.followed:.0%} of the recorded steps"
         lacked += f" and lacked {', '.join(self.missing)}" if self.missing else ""
         return (
             "Nothing failed, but too few runs resembled the recorded one to call the failure gone: "
-            f"{told}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more "
+            f"{sentence}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more "
             "time, or use `splitbrain explore`."
         )
 
@@ -122,11 +122,11 @@ class Regression:
         if self.result == "not reached":
             return replace(verdict, valid="unknown", reason=self.sentence)
         if self.seeded:
-            told = (
+            sentence = (
                 f"{self.runs} runs passed although the seeded bug {self.seeded[0]} was on, so this replay "
                 "file no longer triggers it."
             )
-            return replace(verdict, valid="unknown", reason=told)
+            return replace(verdict, valid="unknown", reason=sentence)
         passed = self.sentence
         if any(check.valid is not True for check in self.passed_checks):
             passed += (

@@ -49,9 +49,9 @@ def paragraph(verdict: Mapping[str, Any], *, with_proof: bool = True) -> str:
         return f"{verdict['reason']}{budget} {UNKNOWN_DEFINITION}"
     first, *others = verdict["violations"] or [{"summary": verdict["reason"]}]
     story = list((first.get("evidence") or {}).get("explanation", ()))
-    told = story if len(story) <= MAX_PARAGRAPH_STEPS else story[-2:]
+    steps = story if len(story) <= MAX_PARAGRAPH_STEPS else story[-2:]
     more = f"There {'is' if len(others) == 1 else 'are'} {plural(len(others), 'more violation')}."
-    return " ".join([first["summary"], *told, *([more] if others else [])])
+    return " ".join([first["summary"], *steps, *([more] if others else [])])
 
 
 def render_explanation(

@@ -90,8 +90,8 @@ def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
     if verdict.get("valid") is not True or len(verdict.get("checks", ())) <= 1:
         return verdict
     reason, (first, *others) = str(verdict["reason"]), verdict["checks"]
-    for other in {each.get("reason") for each in others} - {first.get("reason"), None}:
-        reason = reason.replace(f" {other}", "")
+    for further_reason in {each.get("reason") for each in others} - {first.get("reason"), None}:
+        reason = reason.replace(f" {further_reason}", "")
     names = [str(each["checker"]) for each in others if each.get("valid") is True]
     if "crash" in names:
         names.remove("crash")

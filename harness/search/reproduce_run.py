@@ -144,18 +144,18 @@ def variation(base: RunSpec, number: int) -> RunSpec:
     return near(case, number) if number else case
 
 
-def _environment(these: Draws) -> Environment:
+def _environment(random: Draws) -> Environment:
     """Draw a network and disks, ranging from fast and local to degraded."""
-    latency = round(these.spread(100, 5_000)) * MICROSECOND
-    sync = round(these.spread(50, 20_000)) * MICROSECOND
-    rough = these.sometimes(0.3)
+    latency = round(random.spread(100, 5_000)) * MICROSECOND
+    sync = round(random.spread(50, 20_000)) * MICROSECOND
+    rough = random.sometimes(0.3)
     return Environment(
         Network(
             latency=latency,
-            spread=round(latency * these.uniform(0.0, 4.0)),
-            tail=round(these.uniform(0.0, 0.05), 4),
+            spread=round(latency * random.uniform(0.0, 4.0)),
+            tail=round(random.uniform(0.0, 0.05), 4),
             tail_latency=50_000 * MICROSECOND,
-            reorder=round(these.uniform(0.0, 0.2), 4) if rough else 0.0,
+            reorder=round(random.uniform(0.0, 0.2), 4) if rough else 0.0,
         ),
-        Disk(sync, round(sync * these.uniform(0.0, 3.0))),
+        Disk(sync, round(sync * random.uniform(0.0, 3.0))),
     )

@@ -153,7 +153,7 @@ def plain_container(node: ServerNode) -> dict[str, Any]:
     """Return the container in which an adapter's commands run (`agent/servers/container.py`)."""
     return {
         "hostname": node.name,
-        "hosts": "".join(f"{other.address}\t{other.name}\n" for other in node.cluster),
+        "hosts": "".join(f"{member.address}\t{member.name}\n" for member in node.cluster),
         "working_dir": str(node.folder),
         "has_folder": True,
         "mounts": [],

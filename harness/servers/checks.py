@@ -163,7 +163,7 @@ def _check_roles(system: type[Servers], where: str) -> None:
             _check_form(f"{where}, role {name}", attribute, getattr(role, attribute))
     named = {
         "`port`": system.port if isinstance(getattr(system, "port", None), Mapping) else (),
-        "`after`": [other for role in roles.values() for other in role.waits_for],
+        "`after`": [awaited for role in roles.values() for awaited in role.waits_for],
         "@hook": [role for _, role in hooks_of(system)],
         "@maintenance": [task.role for task in system.maintenance_tasks.values()],
         "@fault": [fault.role for fault in command_faults(system).values()],

@@ -87,7 +87,7 @@ class SessionPool:
         self._served = [self._nodes[name] for name in served]
         self._administrator = Administrator(self._adapter, self._nodes, self._served)
         self._operator = self._administrator.operator
-        self._leader_watch = LeaderWatch(self._operator, self._say)
+        self._leader_watch = LeaderWatch(self._operator, self._send)
         self._output = os.fdopen(output, "wb")
         self._lock = Lock()
         self._may_set_up = Event()
@@ -122,9 +122,9 @@ class SessionPool:
             outcome, error = self._administrator.perform(order), None
         except NotDoneError as failure:
             outcome, error = {}, str(failure)
-        self._say({"done": {"ticket": order["ticket"], "outcome": outcome, "error": error}})
+        self._send({"done": {"ticket": order["ticket"], "outcome": outcome, "error": error}})
 
-    def _say(self, message: dict[str, Any]) -> None:
+    def _send(self, message: dict[str, Any]) -> None:
         with self._lock:
             self._output.write(f"{_encode(message)}\n".encode())
             self._output.flush()
@@ -189,9 +189,9 @@ class SessionPool:
                 self._repeat(form, sessions, deadline, lambda: call(step, [s.db() for s in sessions]))
             self._await_service(sessions, ready, leads, call, deadline)
         except NotFormedError as error:
-            self._say({"unformed": {"sentence": str(error), "mistake": error.mistake}})
+            self._send({"unformed": {"sentence": str(error), "mistake": error.mistake}})
             return
-        self._say({"formed": roles})
+        self._send({"formed": roles})
         for session in sessions if leads else ():
             Thread(target=self._leader_watch.watch, args=(session.node, leads), daemon=True).start()
         for session in sessions:
@@ -221,7 +221,7 @@ class SessionPool:
         """
         adapter = self._adapter
         try:
-            self._say(inspect_endpoints(adapter, self._deployment, sessions, call))
+            self._send(inspect_endpoints(adapter, self._deployment, sessions, call))
             self._may_set_up.wait()
             if form:
                 set_up(getattr(adapter, form), sessions, call)
@@ -233,7 +233,7 @@ class SessionPool:
                     LOGIN_ADVICE,
                 )
         except UsageError as error:
-            self._say({"refused": True})
+            self._send({"refused": True})
             raise NotFormedError(str(error), mistake=True) from None
         if has_heartbeat(type(adapter)):
             Thread(target=beat, args=(adapter, self._served), daemon=True).start()

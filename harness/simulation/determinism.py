@@ -231,8 +231,8 @@ class _Other:
             errors="surrogatepass",
             env={**os.environ, "PYTHONHASHSEED": hash_seed},
         )
-        self._say(to_json(case))
-        self._say(request)
+        self._send(to_json(case))
+        self._send(request)
 
     @cached_property
     def first(self) -> Any:
@@ -240,7 +240,7 @@ class _Other:
         return self.hear()
 
     def ask(self, *request: Any) -> list[str]:
-        self._say(request)
+        self._send(request)
         return list(self.hear())
 
     def hear(self) -> Any:
@@ -264,7 +264,7 @@ class _Other:
         self._process.terminate()  # unlike a kill, it lets the nodes of a run clean up
         self._process.communicate()
 
-    def _say(self, document: Any) -> None:
+    def _send(self, document: Any) -> None:
         assert self._process.stdin is not None
         try:
             self._process.stdin.write(json.dumps(document) + "\n")

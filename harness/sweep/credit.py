@@ -72,7 +72,7 @@ def needs_second_try(script: Script, record: TrialRecord, earlier: Sequence[Tria
         return True
     # The retry of a write is what does the harm, and a budget or a circuit breaker may have ruled it out.
     writers = {one.asker for one in record.messages if one.fault == trials.LOSE_REPLY and one.may_write}
-    return any((writers - _retrying_roles(record)) & _retrying_roles(other) for other in earlier)
+    return any((writers - _retrying_roles(record)) & _retrying_roles(previous) for previous in earlier)
 
 
 def _retrying_roles(record: TrialRecord) -> set[str]:
@@ -122,8 +122,8 @@ def doubts_on_rivals(experiments: Sequence[Experiment]) -> Iterator[str]:
         script = replace(script_of(experiment), nodes=FIRST_TWO_NODES)  # a node may refuse a second request
         if script.rival is not None:
             pairs[script.operation, script.named_rival].append(experiment)
-    for (operation, rival), own in pairs.items():
-        if all(experiment.result is Result.OK and experiment.rival_failed for experiment in own):
+    for (operation, rival), races in pairs.items():
+        if all(experiment.result is Result.OK and experiment.rival_failed for experiment in races):
             yield (
                 f"The competing operation {rival} failed at every step of {operation}, so the two never "
                 "raced. See that each node serves it, and switch off whatever limits the rate of requests."

@@ -152,7 +152,7 @@ class Inventory:
         """Return False only for what a slow timer would send: seldom, with no key, and far from a step."""
         if message.side == "rival" or message.names_key or NAMES_OTHER_KEY in message.marks:
             return True
-        steps = (other for other in call.messages if other.kind in self._requests)
+        steps = (sent for sent in call.messages if sent.kind in self._requests)
         return (
             self._calls_with[message.kind] >= REPEATS
             or call.may_await(message)

@@ -53,9 +53,9 @@ class Ends:
             start, end = self._starts[row.number], self._ends[row.number]
             for role, stamp in (("start", start), ("end", end)):
                 if isinstance(stamp, ValueError) or (role == "start" and stamp == inf):
-                    told = self._told(row, role)
+                    stated = self._told(row, role)
                     what = f"the {role}" if reading.fields(role) else reading.fields("duration")[0]
-                    raise self._error(row, f"{what} is {show(told)}, {EXPECTED if stamp == inf else stamp}")
+                    raise self._error(row, f"{what} is {show(stated)}, {EXPECTED if stamp == inf else stamp}")
             if start is None:
                 raise self._error(row, f"the start is empty or not a number, {EXPECTED}")
         starts = [self._starts[row.number] for row in rows] or [0]

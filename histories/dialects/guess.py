@@ -94,8 +94,8 @@ class Guess:
             names = (name.partition(":") for name in self.names.ignored)
             stated += [
                 (path, "none")
-                for own, _, name in names
-                if own == function
+                for its_function, _, name in names
+                if its_function == function
                 for path in self.table.called(name)
             ]
             for path, role in stated:

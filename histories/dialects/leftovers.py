@@ -246,7 +246,7 @@ class _Leftovers:
         roles += ["argument"] * (kind != "add" or bool(self._reading.roles.get(path)))
         others = [each for role in roles for each in self._reading.fields(role, function)]
         others += filter(vocabulary.is_serial_number, self._table.paths if guess.has_events else ())
-        originals = [side for other in others if other != path for side in self._sides(other, calls)]
+        originals = [side for source in others if source != path for side in self._sides(source, calls)]
         filled_sides = [side for side in self._sides(path, calls) if any(side)]
         is_flag = {word for side in filled_sides for word in side} <= {"", *NO, *YES}
         is_shared = bool(self._reading.roles.get(path))

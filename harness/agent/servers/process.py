@@ -349,7 +349,7 @@ class ServerProcess(NodeProcess):
         os.close(its_input)
         os.close(its_output)
         pipe = JsonPipe(
-            self._site.loop.selector, read, write, lambda said: ran(said["executed"]), lambda: None
+            self._site.loop.selector, read, write, lambda message: ran(message["executed"]), lambda: None
         )
         pipe.write({"config": {**self._config, "only": command, "set_up": False}})
         return pipe

@@ -45,22 +45,22 @@ class ParamikoTransport:
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
         """Log in and start a command there, in threads of their own."""
-        said, tell = os.pipe()
-        told, order = os.pipe()
+        output, tell = os.pipe()
+        orders, order = os.pipe()
         errors = os.dup(log.fileno())
         threading.Thread(
-            target=self._serve, args=(shlex.join(command), tell, told, errors), daemon=True
+            target=self._serve, args=(shlex.join(command), tell, orders, errors), daemon=True
         ).start()
-        return Ends(said, order)
+        return Ends(output, order)
 
-    def _serve(self, command: str, tell: int, told: int, errors: int) -> None:
+    def _serve(self, command: str, tell: int, orders: int, errors: int) -> None:
         """Log in, start the command, and carry its output until it ends."""
         threads = []
         try:
             channel = self._start(command)
             for carry in (
                 lambda: _copy_from_channel(channel.recv_stderr, errors),
-                lambda: _copy_to_channel(channel, told),
+                lambda: _copy_to_channel(channel, orders),
             ):
                 threads.append(threading.Thread(target=carry, daemon=True))
                 threads[-1].start()
@@ -74,7 +74,7 @@ class ParamikoTransport:
             self.close()
             if len(threads) > 1:
                 threads[1].join()  # ends when the other end of `told` is closed
-            os.close(told)
+            os.close(orders)
 
     def _start(self, command: str) -> paramiko.Channel:
         config = self._config

@@ -46,13 +46,15 @@ def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote
 
 def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     """Count the exits that restart policies covered."""
-    exits = {node: [note.fields for note in own if note.kind == RESTARTED] for node, own in notes.items()}
+    exits = {
+        node: [note.fields for note in of_node if note.kind == RESTARTED] for node, of_node in notes.items()
+    }
     return [
-        f"{node} exited by itself {'once' if len(own) == 1 else f'{len(own):,} times'}, and its restart "
+        f"{node} exited by itself {'once' if len(of_node) == 1 else f'{len(of_node):,} times'}, and its restart "
         f"policy started it again. The last exit: "
-        f"{': '.join(filter(None, map(str, own[-1].values()))).rstrip('.')}."
-        for node, own in exits.items()
-        if own
+        f"{': '.join(filter(None, map(str, of_node[-1].values()))).rstrip('.')}."
+        for node, of_node in exits.items()
+        if of_node
     ]
 
 

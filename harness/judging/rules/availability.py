@@ -146,7 +146,7 @@ class Availability:
         untried = {f for f in unserved if f not in beyond_chance and not self._was_tried(f, stretch)}
         if not untried:
             return unserved
-        ok_elsewhere = {f for other in alike for f, count in self._successes(other).items() if count}
+        ok_elsewhere = {f for similar in alike for f, count in self._successes(similar).items() if count}
         return [f for f in unserved if f not in untried & ok_elsewhere]
 
     def _successes(self, stretch: Stretch) -> dict[str, int]:

@@ -213,10 +213,7 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
     """Return why a node may keep exiting. A starved machine is no reason while the others serve."""
     attempts = [each for each in facts.attempts.all.within(facts.horizon, facts.now) if each.node != node]
     are_up = all(
-        life.up is not None
-        for name, other in facts.nodes.items()
-        if name != node
-        for life in other.lives[-1:]
+        life.up is not None for name, peer in facts.nodes.items() if name != node for life in peer.lives[-1:]
     )
     if are_up and not facts.has_hosts and 2 * sum(attempt.served for attempt in attempts) > len(attempts):
         return _excuse_of_the_run(facts, started, ())

@@ -339,9 +339,9 @@ def _others_serving(
     )
     start, end = last.invoked if last else 0, following.invoked if following else FOREVER
     count = 0
-    for other, attempts in by_node.items():
-        if other != node and attempts:
-            served = tracks[other].first_served(max(start, attempts[0].invoked))
+    for peer, attempts in by_node.items():
+        if peer != node and attempts:
+            served = tracks[peer].first_served(max(start, attempts[0].invoked))
             count += served is not None and served.invoked <= min(end, attempts[-1].invoked)
     return count
 

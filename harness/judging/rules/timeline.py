@@ -91,7 +91,7 @@ def _keeping_their_role(
         for tracks in facts.tracks.values()
         for node in tracks.keys() & touched
         if tracks[node].last_served(end)
-        if not any(tracks[other].succeeded_during(start, end) for other in tracks.keys() & others)
+        if not any(tracks[peer].succeeded_during(start, end) for peer in tracks.keys() & others)
     }
 
 

@@ -61,7 +61,7 @@ def common_parts(
     lost, lost_in_all = lost_rows(violations, history)
     losses = [each for each in violations if "lost" in (each.get("evidence") or {})]
     if lost:  # the table has them all
-        violations = [each for each in violations if not any(each is other for other in losses[1:])]
+        violations = [each for each in violations if not any(each is loss for loss in losses[1:])]
     kinds = [each.get("kind") for each in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]

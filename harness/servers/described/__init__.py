@@ -79,8 +79,8 @@ class Described(Servers):
     def _with_members(self, node: ServerNode) -> dict[str, Any]:
         variables = self._variables(node)
         for role in ("", *self.server.roles):
-            nodes = [other for other in node.cluster if other.role == (role or node.role)]
-            members = ",".join(fill(self.server.member, self._variables(other, node)) for other in nodes)
+            nodes = [member for member in node.cluster if member.role == (role or node.role)]
+            members = ",".join(fill(self.server.member, self._variables(member, node)) for member in nodes)
             variables[f"members.{role}".rstrip(".")] = members
         return variables
 
@@ -92,7 +92,7 @@ class Described(Servers):
             },
             **{f"settings.{name}": value for name, value in self.settings.items()},
             "first": (seen_from or node).cluster[0].address,
-            **{f"first.{other.role}": other.address for other in node.cluster if other.number == 1},
+            **{f"first.{member.role}": member.address for member in node.cluster if member.number == 1},
             "here": str(self.here),
             "user": node.endpoint.user if node.endpoint else "",
             "password": node.endpoint.password if node.endpoint else "",

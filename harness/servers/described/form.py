@@ -263,9 +263,9 @@ def _check_request(path: Path, name: str, call: CallTable, known: list[str]) -> 
     with _at(path, f"[{name}]"):
         if len(ways) != 1:
             raise ValueError(f"needs exactly one of {', '.join(METHODS)} (a URL) and run (a command)")
-        for other in ("body", "headers") if call.run is not None else ("stdin",):
-            if getattr(call, other):
-                raise ValueError(f"has `{other}`, which can't be combined with `{ways[0]}`")
+        for conflicting in ("body", "headers") if call.run is not None else ("stdin",):
+            if getattr(call, conflicting):
+                raise ValueError(f"has `{conflicting}`, which can't be combined with `{ways[0]}`")
     with _at(path, f"`{ways[0]}` of [{name}]"):
         words = [getattr(call, ways[0])] if call.run is None else arguments(call.run)
         for word in words:

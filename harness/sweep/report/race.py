@@ -130,7 +130,7 @@ def _worth_showing(record: TrialRecord) -> Iterator[Message]:
     """Leave out polls, and what was run afterwards to look at the result."""
     follows_a_key = any(message.names_key for message in record.messages)
     workers = unasked_roles(record.messages)
-    for message in (*record.messages, *(other for other in record.others if other.fault)):
+    for message in (*record.messages, *(exchange for exchange in record.others if exchange.fault)):
         if message.fault:
             yield message
         elif follows_a_key and message.asker in workers:
@@ -146,11 +146,11 @@ def _label(message: Message) -> str:
 
 def _weight(message: Message, shown: Sequence[Message]) -> int:
     """The struck request and the calls matter most, then all that uses the same data, then other writes."""
-    struck = [other for other in shown if other.fault]
-    if message.asker == CLIENTS or any(other.kind == message.kind for other in struck):
+    struck = [exchange for exchange in shown if exchange.fault]
+    if message.asker == CLIENTS or any(exchange.kind == message.kind for exchange in struck):
         return 3 + bool(message.fault)
     data = {*message.touches} - {ANYTHING}
-    if any(data.intersection(other.touches) for other in struck):
+    if any(data.intersection(exchange.touches) for exchange in struck):
         return 2
     return int(message.may_write and bool(data))
 
@@ -165,7 +165,7 @@ def _lines(message: Message, record: TrialRecord, first_fault: MessageFault) -> 
         answered += f" -> {message.reply}"
     # A statement that waits for a lock runs when it is answered. A service starts work when it is asked.
     time = message.sent
-    is_to_service = any(other.asker == message.asked for other in record.messages)
+    is_to_service = any(exchange.asker == message.asked for exchange in record.messages)
     if message.answered and not is_to_service and _has_waited(message):
         time = message.answered
     if message.released is None:
