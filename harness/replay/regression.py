@@ -109,8 +109,8 @@ class Regression:
         lacked += f" and lacked {', '.join(self.missing)}" if self.missing else ""
         return (
             "Nothing failed, but too few runs resembled the recorded one to call the failure gone: "
-            f"{sentence}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; allow more "
-            "time, or use `splitbrain explore`."
+            f"{sentence}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; "
+            "allow more time, or use `splitbrain explore`."
         )
 
     @property

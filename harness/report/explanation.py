@@ -113,7 +113,7 @@ def _orders(history: History, proof: Mapping[str, Any], width: int) -> Iterator[
     if "order" in proof:
         keys = [{"order": proof["order"]}]
     if keys:
-        yield "One order that explains every result begins like this (positions in the history in brackets):"
+        yield "The order that proves this pass begins with these operations (and their positions):"
     for each in keys[:MAX_KEYS]:
         order = each["order"]
         named = bool(proof.get("keyed"))

@@ -64,7 +64,7 @@ def test_without_a_rate_it_is_taken_from_the_counts():
 def test_the_last_state_stays_and_the_cursor_is_below_it():
     stream = Terminal()
     run(stream, until=0.3)
-    assert stream.getvalue().endswith("no faults\n")
+    assert stream.getvalue().endswith("no faults now\n")
     assert " 0.3/30.0 s" in stream.getvalue().rsplit("\r", 1)[1]
 
 

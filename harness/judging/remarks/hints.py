@@ -50,8 +50,8 @@ def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
         node: [note.fields for note in of_node if note.kind == RESTARTED] for node, of_node in notes.items()
     }
     return [
-        f"{node} exited by itself {'once' if len(of_node) == 1 else f'{len(of_node):,} times'}, and its restart "
-        f"policy started it again. The last exit: "
+        f"{node} exited by itself {'once' if len(of_node) == 1 else f'{len(of_node):,} times'}, and its "
+        "restart policy started it again. The last exit: "
         f"{': '.join(filter(None, map(str, of_node[-1].values()))).rstrip('.')}."
         for node, of_node in exits.items()
         if of_node

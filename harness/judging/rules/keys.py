@@ -101,7 +101,7 @@ def _objections(
     facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
 ) -> Iterator[Objection]:
     """Yield the objection to one key. `history` has all its attempts; it `is_served` by another node."""
-    refusals = max(refusing.values(), key=lambda own: own[-1].ended - own[0].invoked)
+    refusals = max(refusing.values(), key=lambda tries: tries[-1].ended - tries[0].invoked)
     first, last = refusals[0], refusals[-1]
     earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
     written = _last_write(earlier)
