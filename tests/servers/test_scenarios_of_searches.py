@@ -99,6 +99,11 @@ def test_the_further_clients_of_a_heavy_load_come_with_more_patience(etcd, cases
     assert usual < replace(cases[0], is_heavy=True).options(etcd).operation_timeout < etcd.system.recovery / 2
 
 
+def test_scenarios_and_storms_do_not_crowd_out_long_outages(cases):
+    outages = [case.seed for case in cases if case.episodes[0].length == "outage"]
+    assert (outages[0], len(outages)) == (5, 3)
+
+
 @pytest.mark.slow
 def test_each_of_these_cases_can_be_run(etcd, cases):
     for case in cases:

@@ -8,7 +8,7 @@ It varies whatever the user doesn't fix:
     faults              those of `tolerates`, maintenance and membership; up to three overlap, besides
                         maintenance
     their length        from 0.25 s to twice `recovery` (at most 40 s); a slow disk may stall for all of it.
-                        In one run of four, a minority of the nodes is out for 10,000 operations (at most
+                        In one run of six, a minority of the nodes is out for 10,000 operations (at most
                         90 s), so that it needs a snapshot to catch up
 
 A search has time for only dozens of real runs, so it does not leave them all to chance:

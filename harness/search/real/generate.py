@@ -41,9 +41,9 @@ if TYPE_CHECKING:
 
 LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
 """How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts timeouts."""
-OUTAGE, OUTAGE_LENGTH, OUTAGE_SHARE = "outage", (4.5, 6.0), 0.25
-"""Some cases are one very long outage of a minority under heavy load, so that it falls behind by more than
-the others retain, and has to catch up from a snapshot."""
+OUTAGE, OUTAGE_LENGTH, OUTAGE_PERIOD = "outage", (4.5, 6.0), 6
+"""One in so many cases is a very long outage of a minority under heavy load, so that it falls behind by more
+than the others retain, and has to catch up from a snapshot."""
 OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 """Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
 SKIPPED_OUTAGE, SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = "skipped outage", 0.25, (150.0, 3600.0, 900.0)
@@ -89,7 +89,7 @@ class CaseGenerator:
         self._tasks = space.tasks
         self._disruptions = [name for name in space.faults if name not in self._tasks]
         self._main_faults = self._disruptions or self._tasks
-        self._fresh_cases = 0
+        self._cases = self._fresh_cases = 0
 
     def opening(self, seconds: float) -> RealCase | None:
         """Return the case with which a search of an application begins: dense load, and many lost messages.
@@ -110,6 +110,7 @@ class CaseGenerator:
     def blank(self, *, may_be_heavy: bool = True, is_plain: bool = False) -> RealCase:
         """Return a case without faults. A plain one has the default workload, size, settings and load."""
         space, random = self.space, self._random
+        self._cases += 1
         usual_size, *other_sizes = space.rooms
         case = RealCase(
             seed=next(self.seeds),
@@ -251,7 +252,7 @@ class CaseGenerator:
         space = self.space
         can_spare = all(room.spare for room in next(iter(space.rooms.values())))
         fits = self._outage_seconds(OUTAGE_LENGTH[1]) <= seconds
-        is_behind = self._tried[OUTAGE,] + 1 <= OUTAGE_SHARE * self._fresh_cases
+        is_behind = self._tried[OUTAGE,] < self._cases // OUTAGE_PERIOD
         return can_spare and fits and is_behind and bool(space.outage_faults)
 
     def _outage_seconds(self, recoveries: float) -> float:
@@ -261,7 +262,9 @@ class CaseGenerator:
 
     def _outage(self, case: RealCase, tasks: Sequence[str]) -> RealCase:
         random, space = self._random, self.space
-        name = min(space.outage_faults, key=lambda name: self._tried[OUTAGE, case.workload, name])
+        # A kill comes last, since it ends the sessions that would see the node catch up.
+        names = sorted(space.outage_faults, key=lambda name: isinstance(space.faults[name], Kill))
+        name = min(names, key=lambda name: self._tried[OUTAGE, case.workload, name])
         self._tried.update([(OUTAGE,), (OUTAGE, case.workload, name)])
         settings = {name: random.choice(values) for name, values in space.variations.items()}
         case = replace(case, nodes=next(iter(space.rooms)), settings=settings, is_heavy=space.varies_load)
