@@ -88,7 +88,7 @@ def test_only_a_silent_connection_is_struck_for_long(etcd):
 def test_an_outage_lasts_longer_where_the_cluster_is_slow(etcd):
     generator = CaseGenerator(etcd, 0)
     generator.throughput = 200.0
-    made = [generator.fresh() for _ in range(4)]
+    made = [generator.fresh() for _ in range(6)]
     assert [(case.is_heavy, case.episodes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
 
 
