@@ -3,6 +3,7 @@
 import json
 import shlex
 from functools import partial
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -65,6 +66,19 @@ def test_there_are_no_more_clusters_than_cores_until_a_run_has_ended(monkeypatch
 )
 def test_only_a_heavy_load_that_swamped_the_system_is_left_out_of_its_follow_up(throughput, causes, expected):
     assert was_swamped({"measurements": {"throughput": throughput}, "causes": causes}, 300) is expected
+
+
+def test_calm_runs_win_a_cluster_back_and_more_are_needed_after_each_setback(monkeypatch):
+    clock = count(step=2)
+    monkeypatch.setattr(runs, "monotonic", partial(next, clock))
+    monkeypatch.setattr(runs, "_idle_seconds", lambda: runs.cores() * next(clock))
+    usual, capacity = prepare(RunOptions(f"{TOY}:Toy", "local", faults=())).spec, runs.Capacity(None)
+    for needed in (2, 4):
+        capacity.back_off(2, RunOptions("toy"), usual, has_served=False)
+        for _ in range(needed):
+            assert not capacity.has_room(1)
+            capacity.recover()
+        assert (capacity.has_room(1), capacity.has_room(2)) == (True, False)
 
 
 def test_a_load_that_starved_the_machine_is_halved():

@@ -62,6 +62,8 @@ class Capacity:
         self._jobs, self._pace = jobs, pace
         self._since, self._idle = monotonic(), _idle_seconds()
         self._most = pace.per_core * cores()
+        self._setbacks = self._calm_runs = 0
+        """How often the clusters were reduced, and the runs in a row that then had no busy machine."""
         self._demands: deque[float] = deque(maxlen=DEMANDS_KEPT)
         """The cores that were busy for each cluster, at the last measurements."""
         self._load_factor = math.inf
@@ -95,8 +97,20 @@ class Capacity:
         least = LEAST_HEAVY_FACTOR if has_served else LEAST_LOAD_FACTOR if clusters == 1 else 1.0
         if factor > least:
             self._load_factor = min(self._load_factor, max(least, factor / 2))
+        self._calm_runs = 0
         if not has_served:
             self._most = max(1, min(self._most, clusters - 1))
+            self._setbacks += 1
+
+    def recover(self) -> None:
+        """Take note that a run has served on a machine that was not busy.
+
+        One dear case must not slow down the whole search. So two such runs in a row win a cluster back. Each
+        further setback doubles that number, since its outage costs a follow-up.
+        """
+        self._calm_runs += 1
+        if self._calm_runs >= 2**self._setbacks:
+            self._most, self._calm_runs = min(self._most + 1, self._pace.per_core * cores()), 0
 
     def give_up_heavy_loads(self) -> None:
         """Let no later run have more than the usual load."""

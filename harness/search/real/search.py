@@ -357,6 +357,8 @@ class RealSearch:
             self._capacity.back_off(
                 len(self._running) + 1, planned.options, usual, has_served=not has_outage(result)
             )
+        elif not has_outage(result):
+            self._capacity.recover()
         suspicion = self.progress.tally.suspicions.get(case.seed)
         if suspicion is None or suspicion.state != "open":
             return case_run
