@@ -1,8 +1,8 @@
 """A store with an elected leader: `elected_server.py ADDRESS BUG WATCHDOG [MEMBER]...`.
 
 It is Raft with a log of one entry, which holds all data and the members. Followers refuse requests. A node
-that is started without members waits until a leader sends it that entry. Each bug has the shape of one that a
-real Raft library has had:
+that is started without members waits until a leader sends it that entry. Most bugs have the shape of one that
+a real Raft library has had:
 
     reuses-term         a candidate doesn't raise its term
     reads-at-start      a leader answers reads before it has loaded its data, unless it was a follower first
@@ -10,6 +10,7 @@ real Raft library has had:
     forgets-members     a node can't start once it has seen two removals
     rotates-on-error    a while after a disk error it goes on in another file, which it never reads
     trips-watchdog      with the setting `watchdog`, a run of slow syncs is fatal
+    leaks-timers        a node loses a timer whenever it has stood still, and has only four
     crashes-and-forgets `compact` drops the data, and the leader crashes a moment later
 """
 
@@ -25,7 +26,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 PORT, HEARTBEAT, CALL_TIMEOUT, ELECTION_TIMEOUT = 7071, 0.1, 0.3, 0.5
-ROTATION_DELAY, SLOW_SYNC = 1.5, 0.01
+ROTATION_DELAY, SLOW_SYNC, TIMERS, STALL = 1.5, 0.01, 4, 0.8
 address, bug, watchdog, *first_members = sys.argv[1:]
 pool = ThreadPoolExecutor(64)
 
@@ -42,6 +43,15 @@ def call(peer, request):
             return json.loads(link.makefile().readline())
     except (OSError, ValueError):
         return [0, False]
+
+
+def leak_timers():
+    timers, ticked = TIMERS, time.monotonic()
+    while timers:
+        time.sleep(HEARTBEAT)
+        last, ticked = ticked, time.monotonic()
+        timers -= ticked - last > STALL
+    die("assertion failed: a timer is free")
 
 
 class Disk:
@@ -184,4 +194,6 @@ class Server(socketserver.ThreadingTCPServer):
 
 node = Node()
 threading.Thread(target=node.keep_time, daemon=True).start()
+if bug == "leaks-timers":
+    threading.Thread(target=leak_timers, daemon=True).start()
 Server((address, PORT), Handler).serve_forever()

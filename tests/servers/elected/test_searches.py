@@ -40,6 +40,7 @@ def faults_of(folder, verdict):
         ("Changing", "forgets-members", 8, "each removed node is known"),
         ("Alone", "rotates-on-error", 2, "LIN"),
         ("Elected", "trips-watchdog", 24, "the watchdog was fed"),
+        ("Elected", "leaks-timers", 14, "a timer is free"),  # only a storm pauses a node that often
     ],
 )
 def test_a_default_search_finds_the_bug_within_its_first_runs(tmp_path, adapter, bug, runs, said):
