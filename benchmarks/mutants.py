@@ -2,7 +2,7 @@
 
 The mutants are those of `splitbrain mutate`: a comparison is moved by one, a condition is taken to be true or
 false, or a reset is dropped. Each is put into effect in a process of its own, which runs those tests of its
-area that every push runs, with uncompiled kernels. No file is changed.
+area that reach it and that every push runs, with uncompiled kernels. No file is changed.
 
 Many survivors change only the speed, a sentence, or nothing. So each is judged by its verdicts: the checker
 and the verifier decide some thousand drawn histories with it and without it. If a verdict differs, or it
@@ -33,14 +33,16 @@ from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
+from reached_lines import OnlyTests, Reach, RecordReach
 from splitbrain.kernels.runtime import uncompiled
 from splitbrain.mutate.mutants import Mutant, mutants_in
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
     from types import FunctionType, ModuleType
 
-TESTS = Path(__file__).parents[1] / "tests" / "checkers"
+ROOT = Path(__file__).parents[1]
+TESTS = ROOT / "tests" / "checkers"
 STORED_CASES = TESTS / "oracles/mutant_cases.jsonl"
 NEEDS_COMPILING = re.compile("compiled|greedy_search_finds_most")
 """The tests that compare compiled code with its source, or that take minutes without it."""
@@ -49,7 +51,7 @@ SLOWDOWN = 3
 
 
 class Area(NamedTuple):
-    """A package of `splitbrain.checkers`, and its tests, those that kill soonest first."""
+    """A package of `splitbrain.checkers`, and its tests."""
 
     package: str
     tests: tuple[str, ...]
@@ -61,22 +63,17 @@ AREAS = {
     "fast": Area(
         "linearizability.fast",
         (
-            "linearizability/fast/test_hard_cases.py",
             "linearizability/search/test_hard_cases.py",
             "oracles/test_stored_cases.py",
             "linearizability/fast",
             "differential",
         ),
     ),
-    "search": Area(
-        "linearizability.search",
-        ("linearizability/search/test_hard_cases.py", "linearizability/search", "differential"),
-    ),
-    "isolation": Area("isolation", ("isolation/test_hard_cases.py", "isolation"), ("of_transactions",) * 4),
+    "search": Area("linearizability.search", ("linearizability/search", "differential")),
+    "isolation": Area("isolation", ("isolation",), ("of_transactions",) * 4),
     "verifier": Area(
         "verifier",
         (
-            "verifier/test_relaxation_conditions.py",
             "verifier",
             # The tests of each checker also have the verifier confirm its certificates.
             "protocols",
@@ -132,12 +129,41 @@ def in_child(
     return status == 0, usage.ru_utime + usage.ru_stime
 
 
-def run_tests(area: Area) -> int:
+def run_tests(paths: Iterable[Path], plugin: object) -> int:
     os.environ.pop("SPLITBRAIN_REQUIRE", None)  # some tests skip without compiled code
-    options = ["-x", "-p", "no:cacheprovider", "-m", "every_push or not (slow or nightly)"]
+    options = ["-x", "--tb=line", "-p", "no:cacheprovider", "-m", "every_push or not (slow or nightly)"]
     options += ["-W", "ignore::pytest.PytestAssertRewriteWarning"]  # splitbrain is imported already
-    paths = (str(TESTS / path) for path in ("oracles/test_mutant_cases.py", *area.tests))
-    return pytest.main([*options, *paths], [WithoutCompiledCode()])
+    return pytest.main([*options, *map(str, paths)], [WithoutCompiledCode(), plugin])
+
+
+class Suite:
+    """The tests of an area. One run of them all shows which reach each of some mutants."""
+
+    def __init__(self, area: Area, mutants: Sequence[Mutant]) -> None:
+        def record() -> int:
+            recorder, paths = RecordReach(), ("oracles/test_mutant_cases.py", *area.tests)
+            with recorder.probes(mutants):
+                code = run_tests((TESTS / path for path in paths), recorder)
+            print(json.dumps(recorder.tests))
+            return code
+
+        is_sound, self._seconds, lines = _printed(record, None, 0)
+        if not is_sound:
+            raise RuntimeError(
+                "\n".join([f"the tests of {area.package} fail without a mutant:", *lines[:-1]])
+            )
+        self._mutants, self._tests = mutants, [Reach(*each) for each in json.loads(lines[-1])]
+
+    def kills(self, mutant: Mutant) -> bool:
+        """Return whether a test that reaches the mutant fails, or takes too long."""
+        # A test may now have to compute what another one had cached.
+        number, slack = self._mutants.index(mutant), max(each.seconds for each in self._tests)
+        limits = {
+            each.test: SLOWDOWN * (each.seconds + slack) for each in self._tests if number in each.mutants
+        }
+        files = sorted({ROOT / test.partition("::")[0] for test in limits})
+        tests = partial(run_tests, files, OnlyTests(limits))
+        return bool(limits) and not _printed(tests, mutant, SLOWDOWN * self._seconds)[0]
 
 
 class Comparison:
@@ -196,16 +222,13 @@ def rank(mutant: Mutant, seed: int) -> float:
 
 def measure(name: str, options: argparse.Namespace) -> None:
     area, deadline = AREAS[name], time.monotonic() + 60 * options.minutes
-    mutants, tests = mutants_in(set(functions_of(area))), partial(run_tests, area)
+    mutants = mutants_in(set(functions_of(area)))
     drawn = sorted(mutants, key=lambda mutant: rank(mutant, options.seed))[: options.sample]
-    is_sound, seconds, lines = _printed(tests, None, 0)
-    if not is_sound:
-        raise RuntimeError("\n".join([f"the tests of {name} fail without a mutant:", *lines]))
-    comparison = Comparison(area, options.seed, options.histories)
+    suite, comparison = Suite(area, drawn), Comparison(area, options.seed, options.histories)
     tried = survivors = harmful = 0
     for mutant in takewhile(lambda _: time.monotonic() < deadline, drawn):
         tried += 1
-        if not _printed(tests, mutant, SLOWDOWN * seconds)[0]:
+        if suite.kills(mutant):
             continue
         case, file = comparison.first_difference(mutant), Path(mutant.file)
         survivors, harmful = survivors + 1, harmful + (case is not None)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from .operators import Change, changes_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
 
 @dataclass(frozen=True)
@@ -42,18 +42,24 @@ class Mutant:
     @contextmanager
     def applied(self) -> Iterator[None]:
         """Give the method the changed code while the block runs."""
-        original = self.function.__code__
-        tree = ast.parse(_source(self.file))
-        _Replace(_changes(tree, original)[self.number]).visit(tree)
-        # The whole module is compiled, so that `super()` and private names mean what they did.
-        module = compile(ast.fix_missing_locations(tree), self.file, "exec", dont_inherit=True)
-        self.function.__code__ = next(
-            each for each in _nested_code(module) if _place_of(each) == _place_of(original)
-        )
-        try:
+        code = self.function.__code__
+        with rewritten(self.function, lambda tree: _Replace(_changes(tree, code)[self.number]).visit(tree)):
             yield
-        finally:
-            self.function.__code__ = original
+
+
+@contextmanager
+def rewritten(function: FunctionType, edit: Callable[[ast.Module], object]) -> Iterator[None]:
+    """While the block runs, give a function the code that it has after an `edit` of its module's tree."""
+    original = function.__code__
+    tree = ast.parse(_source(original.co_filename))
+    edit(tree)
+    # The whole module is compiled, so that `super()` and private names mean what they did.
+    module = compile(ast.fix_missing_locations(tree), original.co_filename, "exec", dont_inherit=True)
+    function.__code__ = next(each for each in _nested_code(module) if _place_of(each) == _place_of(original))
+    try:
+        yield
+    finally:
+        function.__code__ = original
 
 
 def mutants_of(classes: Iterable[type]) -> list[Mutant]:
