@@ -10,6 +10,7 @@ one. A refutation that rests on the difference names both values, so it is easy 
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
@@ -229,19 +230,23 @@ def identity(value: Any) -> Hashable:
 
 
 def reveal(stand_in: Any) -> Any:
-    """Return the value that `identity` stands for, for display."""
-    if isinstance(stand_in, (Members, frozenset)):
-        return sorted((reveal(part) for part in stand_in), key=repr)
-    if not isinstance(stand_in, tuple):
-        return stand_in
-    tag, *parts = stand_in
-    if tag in ("boolean", "float"):
-        return parts[0] if tag == "boolean" else float(parts[0])
-    if tag == "list":
-        return [reveal(part) for part in parts]
-    if tag == "object":
-        return {str(reveal(name)): reveal(part) for name, part in sorted(parts[0], key=repr)}
-    return [reveal(part) for part in stand_in]  # the state of a model, such as a lock's holder and token
+    """Return the value that `identity` stands for, for display.
+
+    The state of a model can be any tuple: an empty log, or a lock whose holder is named like a tag.
+    """
+    match stand_in:
+        case Members() | frozenset():
+            return sorted(map(reveal, stand_in), key=repr)
+        case ("boolean", bool(value)):
+            return value
+        case ("float", str(digits)):
+            with suppress(ValueError):
+                return float(digits)
+        case ("list", *parts):
+            return [reveal(part) for part in parts]
+        case ("object", frozenset(pairs)):
+            return {str(reveal(name)): reveal(part) for name, part in sorted(pairs, key=repr)}
+    return [reveal(part) for part in stand_in] if isinstance(stand_in, tuple) else stand_in
 
 
 def show_name(name: str) -> str:

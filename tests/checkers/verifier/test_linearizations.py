@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.checkers.verifier import verify
+from splitbrain.checkers.verifier.models.steps import reveal
 
 
 @pytest.fixture
@@ -213,3 +214,8 @@ def test_a_certificate_nested_beyond_all_measure_is_answered_too(overlapping, or
     verification = verify(order_of((None, [0, 1, 4]), initial=deep), overlapping)
     assert verification.holds is False
     assert "nested more than" in verification.reason
+
+
+@pytest.mark.parametrize("state", [(), ("boolean",), ("float", "a"), ("float", 7), ("object", 7)])
+def test_any_state_of_a_model_can_be_shown_in_a_rejection(state):
+    assert reveal(frozenset([state])) == [list(state)]
