@@ -20,7 +20,7 @@ def call_of(request: FuseRequest, inodes: Inodes) -> DiskCall | None:
     """Return the call that a request stands for, or None if it changes neither contents nor names."""
     match request.operation, request.arguments:
         case ("write" | "fsync" | "fsyncdir") as kind, _:
-            return DiskCall(kind, inodes.path(inodes[request.node]))
+            return DiskCall(kind, inodes.path(inodes[request.node]), span=_written(request))
         case ("setattr" | "fallocate") as kind, (valid, *_) if kind == "fallocate" or valid & SET_SIZE:
             return DiskCall("truncate", inodes.path(inodes[request.node]))
         case ("mkdir" | "unlink" | "rmdir") as kind, (*_, name):
@@ -32,6 +32,12 @@ def call_of(request: FuseRequest, inodes: Inodes) -> DiskCall | None:
                 "rename", inodes.path(inodes[folder], new), inodes.path(inodes[request.node], old)
             )
     return None
+
+
+def _written(request: FuseRequest) -> range:
+    if request.operation != "write":
+        return range(0)
+    return range(request.arguments[0], request.arguments[0] + len(request.data))
 
 
 def needs_room(request: FuseRequest, inodes: Inodes) -> bool:

@@ -40,6 +40,7 @@ IDLE_SECONDS = 0.3
 SETTLING_SECONDS = 10.0
 """Many servers open their port before they recover. Recovery is taken to last until a strike is aimed at the
 server again, which means that it serves, but no longer than this after its port has opened."""
+PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 RARE_SHARE = 0.1
 """A point is rare if it occurs less than this share as often as the commonest one."""
 UNTRIED_SHARE = 0.9
@@ -63,11 +64,12 @@ def is_disk_effect(effect: str) -> bool:
 
 
 class DiskCall(NamedTuple):
-    """A call that changes the disk. `source` is the old path of a rename."""
+    """A call that changes the disk. `source` is the old path of a rename, `span` the bytes of a write."""
 
     kind: str
     path: str
     source: str = ""
+    span: range = range(0)
 
 
 class Point(NamedTuple):
@@ -186,6 +188,8 @@ class CrashPoints:
         self._random = random
         self._patterns = Patterns()
         self._last_call: dict[str, str] = {}
+        self._cut_writes: dict[str, tuple[int, str]] = {}
+        """By file, if its last call may be half a write: where the rest would begin, and what it follows."""
         self._unsynced_change: dict[str, str] = {}
         self._seen_serving: Counter[Point] = Counter()
         self._seen_open: Counter[Point] = Counter()
@@ -215,6 +219,7 @@ class CrashPoints:
         """Record that the server has ended."""
         self._seconds_served, self._serving_since = self._uptime(now), None
         self._last_call.clear()
+        self._cut_writes.clear()
         self._unsynced_change.clear()
 
     def _uptime(self, now: float) -> float:
@@ -263,7 +268,7 @@ class CrashPoints:
     def _follows(self, call: DiskCall, pattern: str) -> str:
         if call.kind == "fsyncdir":
             return self._unsynced_change.pop(call.path, "")
-        follows = self._last_call.pop(call.source or call.path, "")
+        follows = self._previous_call(call)
         if call.kind not in ("unlink", "rmdir"):
             self._last_call[call.path] = call.kind
         if call.kind in ("write", "truncate", "fsync"):
@@ -273,6 +278,20 @@ class CrashPoints:
             follows = self._unsynced_change.get(folder, "")
         self._unsynced_change.setdefault(folder, f"{call.kind} {pattern}")
         return follows
+
+    def _previous_call(self, call: DiskCall) -> str:
+        """Return the kind of the program's last call on the file.
+
+        The kernel cuts a write in two if it begins within a page that is not cached, and goes beyond it. The
+        second half is no "write after write": a sweep would wait in vain for that point to come again.
+        """
+        path, span = call.source or call.path, call.span
+        previous, cut = self._last_call.pop(path, ""), self._cut_writes.pop(path, None)
+        if cut and cut[0] == span.start:
+            return cut[1]
+        if 0 < len(span) < PAGE_BYTES and span.stop % PAGE_BYTES == 0:
+            self._cut_writes[path] = span.stop, previous
+        return previous
 
     def aim(self, trigger: DiskTrigger, now: float) -> None:
         """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""

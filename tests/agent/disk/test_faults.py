@@ -130,6 +130,16 @@ def test_a_trigger_holds_its_call_and_all_later_ones_for_the_power_cut(disk, pha
     assert (disk.path / "log-07").read_text() == left
 
 
+def test_a_write_that_the_kernel_cuts_at_the_end_of_a_page_is_no_write_after_write(disk):
+    append(disk.path / "log", "." * (os.sysconf("SC_PAGE_SIZE") - 3))
+    disk.order("arm", trigger="t", effect="write log", where={"follows": "write"}, skip=0)
+    with running(disk, "sync log; for word in across unsynced; do echo $word >> log; done") as process:
+        disk.triggered()
+        kill(disk, process)
+    disk.order("died")
+    assert (disk.path / "log").read_text().lstrip(".") == "across\n"
+
+
 @pytest.mark.parametrize("phase", ["before", "after"])
 def test_a_held_call_goes_on_when_the_disk_resumes(disk, phase):
     disk.order("arm", trigger="t", effect="rename b", where={"phase": phase}, skip=0)
