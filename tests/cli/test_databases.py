@@ -22,8 +22,8 @@ IN_CI = (
     "postgresql --setting isolation=repeatable-read --faults ",
 )
 
-OCCASIONAL_BUGS = {"postgresql": '"postmaster.pid" is empty', "nats": "missed-event"}
-"""Bugs of the servers, as the page describes them, that end some runs of a valid row."""
+OCCASIONAL_BUGS = {"postgresql": '"postmaster.pid" is empty', "nats": "missed-event|nonmonotonic-revision"}
+"""Patterns for the symptoms of those bugs on the page that end some runs of a valid row."""
 
 
 def needs(name):
@@ -48,7 +48,7 @@ def comes_out(judged):
         for seed in (1, 2, 3):
             ended = judged("run", *arguments, "--seed", seed)
             found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
-            if occasional and found and all(occasional in each for each in found):
+            if occasional and found and all(re.search(occasional, each) for each in found):
                 continue
             assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
             if not words or any(words in each for each in found):
