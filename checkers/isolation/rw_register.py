@@ -331,8 +331,7 @@ class RwRegisters:
         begin, _, chain, version = self.versions
         beside = []
         for edge in cycle.edges:
-            for read in self.reads_of_order(edge):
-                beside += self._read_from(read)
+            beside += self._stating_reads(edge)
             if edge.kind not in (WW, RW) or self._stated(edge):
                 continue
             if edge.kind == RW:
@@ -347,6 +346,13 @@ class RwRegisters:
                         beside += self._read_before(following)
                         following = self.chains.following[following]
         return cycle._replace(beside=tuple(dict.fromkeys(beside)))
+
+    def _stating_reads(self, edge: Edge) -> list[Edge]:
+        """Return the wr edges of the reads that state an edge, also if `_only` has left their readers out."""
+        if (stated := self._stated(edge)) is None:
+            return []
+        writers, owner = {stated.earlier: stated.older, stated.later: stated.newer}, self.transactions.owner
+        return [Edge(writers[read], int(owner[read]), WR, read) for read in self.reads_of_order(edge)]
 
     def _read_from(self, read: int) -> list[Edge]:
         """Return the wr edge of a read, unless it returned the initial or an own value."""
