@@ -168,7 +168,7 @@ def _differing(replayed: Replay, case: RunSpec, digest: str) -> str:
     else:
         why = f"the code was changed since splitbrain {replayed.splitbrain} recorded it"
     return (
-        f"This run went differently from the recorded one (its hash is{digest[:12]}, not "
+        f"This run went differently from the recorded one (its hash is {digest[:12]}, not "
         f"{replayed.expect.trace[:12]}): {why}."
     )
 

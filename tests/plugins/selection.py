@@ -49,7 +49,9 @@ class Results:
         self._seconds[report.nodeid] += report.duration
         with self._path.open("a") as file:
             if report.failed:
-                file.write(f"FAILED {report.nodeid}\n{indent(report.longreprtext, '    ')}\n")
+                seeds = [text for title, text in report.sections if title == "new seeds"]
+                told = "\n".join([report.longreprtext, *seeds])
+                file.write(f"FAILED {report.nodeid}\n{indent(told, '    ')}\n")
             if report.when == "teardown":
                 file.write(f"{self._seconds.pop(report.nodeid):.1f} s {report.nodeid}\n")
 
