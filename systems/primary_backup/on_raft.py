@@ -27,7 +27,10 @@ class ReplicatedViews(Views):
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
         del at  # a view holds until the next one
-        self.take(View(command["number"], command["active"], command["primary"], command["backup"]))
+        view = View(command["number"], command["active"], command["primary"], command["backup"])
+        # Another view may have become active since this one was proposed, and served without its primary.
+        if view.primary in self.complete:
+            self.take(view)
         return {"type": "view_ok"}
 
     def is_read(self, command: Body) -> bool:
