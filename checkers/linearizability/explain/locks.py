@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from ...budget import Budget, Watch
 from ...models.locks import FREE, HELD
 from ...values import show
-from ..fast.locks import HELD_BY_TWO
+from ..fast.locks import HELD_BY_TWO, decide
+from ..outcome import Undecided
 from .data_type import DataType, Explained
 from .window import Window, left_behind
 
@@ -36,6 +38,9 @@ class Locks(DataType):
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
         """Return the two holds, or what lies between the two acquires."""
         if refutation.rule != HELD_BY_TWO:
+            return None
+        # The refutation may be that of a prefix. Then holds can be dropped only from a window.
+        if isinstance(decide(reduction.calls, reduction.kinds, Watch(Budget())), Undecided):
             return None
         found = reduction.attempt(_whole_holds(reduction, refutation.core), reduction.everything)
         return found or _since(reduction, *refutation.core) or reduction.cut_short(refutation, algorithm)

@@ -5,11 +5,12 @@ import json
 import pytest
 
 from splitbrain.checkers.budget import Budget
+from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.explain.minimize import Reduction
 from splitbrain.checkers.linearizability.fast.locks import HELD_BY_TWO
 from splitbrain.checkers.linearizability.outcome import Refutation
-from splitbrain.checkers.models import Mutex
+from splitbrain.checkers.models import Mutex, OwnedMutex
 from splitbrain.checkers.verifier import verify
 
 ONE = [(0, "invoke", "acquire", None), (0, "ok", "acquire", None)]
@@ -62,3 +63,9 @@ def test_processes_need_to_alternate_only_up_to_the_end_of_the_window(written, r
     history = written(*ONE, *RELEASED, *ONE, *TWO, *TWO, (1, "invoke", "acquire", None))
     assert verify(refuted_by([4, 6], model="mutex", initial="free"), history).holds is False
     assert verify(refuted_by([4, 6], model="mutex", initial="free", future=7), history).holds is True
+
+
+def test_a_witness_ends_before_the_processes_cease_to_alternate(written):
+    history = written(*ONE, *TWO, *RELEASED, (2, "invoke", "release", None))
+    verification = verify(check_history(history, OwnedMutex).certificate, history)
+    assert verification.holds is True, verification.reason
