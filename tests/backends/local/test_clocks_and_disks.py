@@ -51,7 +51,7 @@ def deployed(tmp_path_factory):
     options = {"seed": 7, "needs": ("clocks", "disks", "full-disk")}
     with ProcessCluster(Local(["n1"]), stepped(RELAY, members), directory=directory, **options) as cluster:
         yield Deployed(cluster)
-    assert "splitbrain" not in Path("/proc/mounts").read_text(encoding="utf-8")
+    assert str(directory) not in Path("/proc/mounts").read_text(encoding="utf-8")
     assert [each.name for each in directory.iterdir()] == ["n1"]
 
 

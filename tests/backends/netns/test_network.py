@@ -63,9 +63,12 @@ def test_a_user_who_may_have_namespaces_needs_no_root():
 def test_of_a_network_whose_maker_is_killed_nothing_is_left():
     with start() as process:
         host = int(process.stdout.readline())
-        process.send_signal(signal.SIGKILL)
-    assert process.returncode == -signal.SIGKILL
-    assert host not in namespaces()
+        files = Path(f"/proc/{process.pid}/fd").iterdir()
+        # While it is open, the kernel can't give the namespace's number to the network of another test.
+        with next(file for file in files if file.stat().st_ino == host).open():
+            process.send_signal(signal.SIGKILL)
+            assert process.wait() == -signal.SIGKILL
+            assert host not in namespaces()
 
 
 def test_a_thread_is_back_where_it_was_once_its_network_is_closed():
