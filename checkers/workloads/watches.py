@@ -175,6 +175,8 @@ def _missed(
     first, revisions = missed[0], [change.revision for change in missed]
     went = "began with revision" if previous is None else f"went from revision {previous.revision} to"
     which = f"revision {first.revision}:" if len(missed) == 1 else f"{some_of(revisions)}. The first is"
+    if len(missed) == 1 and previous is not None and previous.revision == first.revision:
+        which = f"a part of {which}"
     sentence = (
         f"{stream.text} {went} {event.revision} and missed {which} {first.text}, according to"
         f" {named(first.source)}"

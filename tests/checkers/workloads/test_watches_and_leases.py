@@ -188,6 +188,12 @@ def test_the_keys_of_one_lease_go_together(left, expected):
     assert judged(Leases, [*HELD, keys(18), *shared, keys(23, *left), keys(40)]) == expected
 
 
+def test_a_watch_that_delivers_one_of_two_changes_of_a_revision_misses_a_part_of_it():
+    together = around(op("put", "z", 3, 2, by=3), WRITTEN[0])
+    result = checked(Watches, [together, *WRITTEN[1:], watch(1), poll(A, B, C)])
+    assert "went from revision 2 to 3 and missed a part of revision 2" in result.reason
+
+
 def test_witnesses_speak_of_revisions_and_of_seconds():
     assert checked(Watches, WATCHES["the start is missed"][0]).reason == (
         "The watch of process 1 at position 6, opened at revision 3, began with revision 7 and missed"
