@@ -1,6 +1,7 @@
 """Searches against a model that knows the truth: none passes with an outage, and none convicts a twin."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import hypothesis
 import pytest
@@ -9,6 +10,7 @@ from hypothesis import strategies as st
 
 from splitbrain.report.real_search import render_search
 from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.runs import Capacity
 from splitbrain.search.real.search import Budget
 
 from .model import NEEDED
@@ -91,6 +93,14 @@ def test_an_outage_that_the_machine_caused_is_cleared_and_the_pass_tells_of_it(s
     assert ends(verdict) == (True, [("cleared", 1)])
     assert "1 run had an outage that did not come back" in render_search(verdict)
     assert "That is a short search. For 30 runs" in verdict["reason"]
+
+
+@pytest.mark.parametrize(("is_busy", "calm_runs"), [(False, 2), (True, 0)])
+def test_only_runs_on_a_calm_machine_count_towards_another_cluster(space, monkeypatch, is_busy, calm_runs):
+    recover = Mock()
+    monkeypatch.setattr(Capacity, "recover", recover)
+    searched(space, World(is_busy=is_busy, budget=Budget(runs=2, jobs=1)))
+    assert recover.call_count == calm_runs
 
 
 def test_a_search_that_ends_with_a_suspicion_says_how_to_settle_it(space):
