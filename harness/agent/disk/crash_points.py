@@ -283,7 +283,8 @@ class CrashPoints:
         """Return the kind of the program's last call on the file.
 
         The kernel cuts a write in two if it begins within a page that is not cached, and goes beyond it. The
-        second half is no "write after write": a sweep would wait in vain for that point to come again.
+        second half is no "write after write": a sweep would wait in vain for that point to come again. Two
+        writes of the program that meet in the same way look alike from here, so they too are one point.
         """
         path, span = call.source or call.path, call.span
         previous, cut = self._last_call.pop(path, ""), self._cut_writes.pop(path, None)
