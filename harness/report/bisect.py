@@ -45,7 +45,7 @@ def render_bisection(
     searched = (
         f"Searched {plural(answer.of, 'commit')} with {plural(runs, 'run')} of "
         f"{plural(len(answer.tested), 'revision')} in {answer.seconds:.0f} s. "
-        f"A revision with the bug fails {_percent(answer.rate)} of its runs."
+        f"A revision with the bug fails an estimated {_percent(answer.rate)} of its runs."
     )
     lines += ["", *wrap(searched, width)]
     if answer.commit is not None:

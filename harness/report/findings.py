@@ -93,7 +93,8 @@ def reproducibility(finding: Finding) -> str:
     if finding.repeated is None:
         return "always (simulated)"
     shown, runs = finding.repeated
-    return "not tried again yet" if runs == 1 else f"in {shown} of {runs} runs with the same seed and faults"
+    how_often = "not tried again yet" if runs == 1 else f"in {shown} of {runs} runs"
+    return f"{how_often} with the same seed and faults"
 
 
 def story_of(replay: Path) -> str:

@@ -224,11 +224,13 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> st
         if shrunk["of"]
         else f"This plan caused the violation ({kind}), but there was no time left to measure how often."
     )
+    has_power_cuts = bool(shrunk.get("on_ext4"))
+    no_file = f"No file's lost data was shown to cause the violation. A longer {option} may find one."
     lines += filter(
         None,
         [
             what_is_needed(shrunk),
-            which_files(shrunk),
+            which_files(shrunk) or (no_file if has_power_cuts else ""),
             on_ext4(shrunk),
             *map(_fault, faults[:MAX_FAULTS_LISTED]),
         ],

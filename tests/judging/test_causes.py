@@ -16,6 +16,7 @@ from splitbrain.histories import build_history
 from splitbrain.judging.remarks.disk_faults import last_strike, remarks_on_strikes
 from splitbrain.judging.signatures import first_in_time
 from splitbrain.main import main
+from splitbrain.report.real_search import render_shrunk
 from splitbrain.shrink.files import harmful_files
 from splitbrain.store.index import Index
 
@@ -57,6 +58,17 @@ def test_the_harmful_file_is_found_however_bad_the_first_guess(lost):
 @pytest.mark.parametrize(("outcome", "files"), [(True, []), (False, None), (None, None)])
 def test_no_file_is_named_if_the_runs_fail_or_pass_whatever_is_lost(outcome, files):
     assert harmful_files(lambda _losing: outcome, ["log"]) == files
+
+
+@pytest.mark.parametrize(
+    ("on_ext4", "files", "is_open"), [((1, 1), None, True), ((1, 1), ["log"], False), (None, None, False)]
+)
+def test_a_shrink_of_power_cuts_says_if_it_found_no_file(on_ext4, files, is_open):
+    size = {"faults": 1, "seconds": 3}
+    plan = {"kind": "LIN", "faults": [], "before": size, "after": size, "reduced": False, "complete": False}
+    runs = {"runs": 3, "repeated": True, "original": (3, 3), "failed": 3, "of": 3}
+    text = render_shrunk({**plan, **runs, "on_ext4": on_ext4, "harmful_files": files})
+    assert ("No file's lost data was shown" in text) is is_open
 
 
 def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():

@@ -168,6 +168,7 @@ def test_a_witness_says_where_when_and_under_which_faults(invalid, faults, told)
     ("began", "ended", "told"),
     [
         (1.0, 2.1, "right after pause (n1), which lasted from 1.000 s to 2.100 s."),
+        (1.0, 2.5, "just as pause (n1) ended."),
         (2.1, 4.0, "just as pause (n1) began."),
     ],
 )

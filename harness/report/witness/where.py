@@ -109,6 +109,8 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
     stop, others = stops[-1], [each for each in faults if each not in stops]
     if stop.ended is None or moment - stop.began < stop.ended - moment:
         clause = f"just as {stop.text} began"
+    elif moment < stop.ended:  # the node was back before the nemesis knew
+        clause = f"just as {stop.text} ended"
     else:
         clause = f"right after {stop.text}, which lasted from {clock(stop.began)} to {clock(stop.ended)}"
     on = [each for each in others if each.is_on(moment, moment)]
