@@ -1,5 +1,6 @@
 """Each run that an adapter lists has its verdict on the real server. CI runs five; the others are nightly."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -22,8 +23,22 @@ IN_CI = (
     "postgresql --setting isolation=repeatable-read --faults ",
 )
 
-OCCASIONAL_BUGS = {"postgresql": '"postmaster.pid" is empty', "nats": "missed-event|nonmonotonic-revision"}
-"""Patterns for the symptoms of those bugs on the page that end some runs of a valid row."""
+
+def has_an_empty_pid_file(_run, violations):
+    return all('"postmaster.pid" is empty' in violation["summary"] for violation in violations)
+
+
+def has_two_messages_under_one_number(run, _violations):
+    """Look at the history itself, since it is chance which anomalies follow from that."""
+    messages = set()
+    for event in map(json.loads, (run / "history.jsonl").read_text().splitlines()):
+        if event["type"] == "ok" and event["f"] == "poll":
+            messages.update(map(tuple, event["value"]))
+    return len({number for number, _key, _value in messages}) < len(messages)
+
+
+OCCASIONAL_BUGS = {"postgresql": has_an_empty_pid_file, "nats": has_two_messages_under_one_number}
+"""How to recognise those bugs on the page that end some runs of a valid row."""
 
 
 def needs(name):
@@ -48,7 +63,7 @@ def comes_out(judged):
         for seed in (1, 2, 3):
             ended = judged("run", *arguments, "--seed", seed)
             found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
-            if occasional and found and all(re.search(occasional, each) for each in found):
+            if occasional and found and occasional(ended.run, ended.verdict["violations"]):
                 continue
             assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
             if not words or any(words in each for each in found):

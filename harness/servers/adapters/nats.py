@@ -11,9 +11,8 @@ JetStream acknowledges a message before it is synced to disk. The default fault 
 cut of all nodes at once. If that comes soon after the start, even the stream's own definition is lost, and no
 message is accepted any more.
 
-The run with the workload `watch` is sometimes invalid too, with `missed-event`. After a partition, two
-watchers then get different messages under one sequence number. The workload `queue` uses a pull consumer with
-acknowledgements.
+The run with the workload `watch` is sometimes invalid too. After a partition, two watchers then get different
+messages under one sequence number. The workload `queue` uses a pull consumer with acknowledgements.
 """
 
 import asyncio
