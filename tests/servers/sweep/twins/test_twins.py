@@ -10,6 +10,8 @@ import pytest
 import twin_adapters
 from disguises import GROUPS, kit_with
 
+from splitbrain.search.real.search import START_SECONDS
+
 from ...test_runs import splitbrain
 
 PROGRAMS = (
@@ -63,6 +65,11 @@ def drawn():
     return twins
 
 
+def is_out_of_time(verdict, seconds):
+    """A sweep may end just before its limit: a run needs time to start, to have a fault and to recover."""
+    return verdict.get("seconds", 0) >= seconds - 3 * START_SECONDS
+
+
 def sweep(twin, folder, seconds=MOST_SECONDS):
     kit, system = kit_with(twin.disguises), f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
     role = "worker" if "worker" in twin.program.nodes else "app"
@@ -75,7 +82,7 @@ def sweep(twin, folder, seconds=MOST_SECONDS):
     )
     (folder / "verdict.json").write_text(done.stdout)
     verdict = json.loads(done.stdout)
-    assert verdict.get("grid") or verdict.get("seconds", 0) >= seconds, verdict
+    assert verdict.get("grid") or is_out_of_time(verdict, seconds), verdict
     return verdict
 
 
@@ -96,7 +103,7 @@ def unknown(request, tmp_path_factory):
 def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
     verdict = sweep(twin, tmp_path, DRAWN_SECONDS)
     assert verdict["valid"] is not twin.has_bug, verdict["reason"]
-    if verdict["valid"] == "unknown" and verdict["seconds"] < DRAWN_SECONDS:
+    if verdict["valid"] == "unknown" and not is_out_of_time(verdict, DRAWN_SECONDS):
         (unknown / str(twin)).write_text(verdict["reason"])
         reasons = {file.name: file.read_text() for file in unknown.iterdir()}
         assert len(reasons) <= MOST_UNKNOWN, reasons
