@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
 from .guess_arguments import is_envelope, value_fields
+from .guess_flags import NO, YES
 from .records import are_flags, tokens
 from .vocabulary import BOOKKEEPING, LIKE_KEY, RESULT, VALUE, WRITES
 
@@ -30,7 +31,7 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
     """Return the field with a function's result. One that also holds its argument is assigned here."""
     if "result" in guess.mapped:
         return []
-    free = guess.of_answers(guess.free(RESULT, function))
+    free = guess.of_answers([*guess.free(RESULT, function), *_shared_with_cas(guess, function, calls)])
     free = [path for path in free if not guess.table.holds_only_objects(path) or not is_envelope(guess, path)]
     named = [
         path for path in free if vocabulary.side(path) == "answer" and _is_value_of_answer(guess, path, calls)
@@ -51,6 +52,16 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
     if not chosen and is_open and is_echo and _is_result(guess, shared[0], function):
         guess.assign(shared, "value" if guess.reading.role(shared[0], function) else "result", function)
     return chosen
+
+
+def _shared_with_cas(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
+    """Return the fields of `--map applied` in which reads have values. That option says nothing of reads."""
+    paths = guess.mapped.get("applied", []) if vocabulary.kind_of(function) == "read" else []
+    return [
+        path
+        for path in paths
+        if guess.is_free(path, function) and guess.words_of(path, calls).keys() - {"", *NO, *YES}
+    ]
 
 
 def _holds_flags(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:

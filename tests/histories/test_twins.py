@@ -33,6 +33,7 @@ ASKED = {
     2629: "a field of nodes that was taken for the value",
     177538839: "an answer that shows that the expected value of a cas is missing",
     887169307: "a key that is first asked about as what a delete found",
+    125090264: "a flag of a cas in the field that has the results of reads",
     2408: "two open fields, of which neither alone explains the violation",
 }
 FEW, MORE = (*range(16), *HARD), range(16, 150)
