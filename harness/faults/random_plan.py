@@ -45,6 +45,13 @@ SHORT_WINDOW, SHORT_GAP = 1.0, 0.6
 PACED_WINDOW, PACED_GAP = 1.8, 0.3
 """The mean short window of a paced plan, and the seconds of undisturbed work before each slot."""
 
+LEAST_CUT_WINDOW = 10.0
+"""If no long window fits, one fault lasts for half of a paced plan, provided that is so many seconds.
+
+A claim of recovery is for the worst case, so a failover often comes much sooner. Briefer plans need all their
+time for short faults.
+"""
+
 SLACK_WINDOW, SLACK_GAP = 0.5, 1.0
 """Seconds by which a long window and gap exceed the recovery claim; a node takes a while to start."""
 
@@ -189,8 +196,10 @@ def _arrange_paced(
 ) -> list[_Slot]:
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
     long_ones = min(len(named), int(duration / 2 / window) or int(window <= 0.6 * duration))
-    short_ones = (duration - QUIET_START_SECONDS - long_ones * window) / (PACED_WINDOW + PACED_GAP)
-    rounds = min(int(long_ones + short_ones), MAX_OCCURRENCES) // len(named)
+    half = duration / 2
+    if not long_ones and half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * len(named):
+        long_ones, window = 1, half
+    rounds = _paced_occurrences(duration, long_ones, window) // len(named)
     if rounds < 2:
         return _arrange(named, random, duration, recovery, may_pair=may_pair)
     order = _rounds(named, random, rounds)
@@ -200,6 +209,12 @@ def _arrange_paced(
         if _total(slots) > duration:
             slot.window = SHORT_WINDOW
     return slots
+
+
+def _paced_occurrences(duration: float, long_ones: int, window: float) -> int:
+    """Return how many faults fit into a paced plan, if some of them have a long window."""
+    short_ones = (duration - QUIET_START_SECONDS - long_ones * window) / (PACED_WINDOW + PACED_GAP)
+    return min(int(long_ones + short_ones), MAX_OCCURRENCES)
 
 
 def _rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Planned]:

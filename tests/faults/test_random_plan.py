@@ -251,3 +251,10 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
         held = [each for each in every if each.claimed and each.end - each.start > 3e9]
         assert any(not each.active for each in held)
         assert size < 3 or any(each.active for each in held)
+
+
+@pytest.mark.parametrize(("duration", "kinds", "long_ones"), [(30, 1, 1), (45, 3, 1), (20, 3, 0), (12, 1, 0)])
+def test_a_plan_too_short_for_the_claim_gives_one_fault_half_its_time_if_it_can(duration, kinds, long_ones):
+    plan = draw(USUAL[:kinds], size=3, duration=duration, recovery=35.0, paced=True)
+    assert sum(fault.lasts >= duration / 2 for fault in plan.faults) == long_ones
+    assert min(Counter(fault.fault for fault in plan.faults).values()) >= 2

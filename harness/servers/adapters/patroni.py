@@ -6,6 +6,8 @@ The usual verdicts of `splitbrain run` with Patroni 3.0.2:
         invalid: `lost-write`
     run patroni --setting synchronous=true --faults partition,kill,switchover --time-limit 45
         valid
+
+Patroni 3.2.2 and later wait at least 20 s before they fail over, so give them a `--time-limit` of 60 or more.
 """
 
 # mypy infers the types of these attributes from the parent's values.
@@ -23,8 +25,8 @@ from splitbrain.systems.topology import Up
 from .postgresql import PostgreSQL
 
 REST_PORT = 8008
-TTL_SECONDS = 20
-"""How long the key of a dead leader lasts. Patroni 3.2.2 and later take no shorter time."""
+TTL_SECONDS, RAISED_TTL_SECONDS = 6, 20
+"""How long the key of a dead leader is to last, and what Patroni 3.2.2 and later raise that to."""
 
 
 class Patroni(PostgreSQL):
@@ -38,7 +40,7 @@ class Patroni(PostgreSQL):
     settings = {"synchronous": False, "isolation": "serializable", "expect": "serializable"}
     tolerates = ("partition", "kill", "pause", "power-cut")
     startup = 180.0
-    recovery = TTL_SECONDS + 15.0
+    recovery = RAISED_TTL_SECONDS + 15.0
     defaults = {"faults": ("partition",), "rate": 50, "operation_timeout": 3}
 
     @staticmethod
@@ -48,7 +50,7 @@ class Patroni(PostgreSQL):
     def files(self, node: ServerNode) -> dict[str, str]:
         stores = [f"{each.address}:{each.port}" for each in node.cluster if each.role == "etcd"]
         shared = {
-            "ttl": TTL_SECONDS, "loop_wait": 1, "retry_timeout": 3,
+            "ttl": TTL_SECONDS, "loop_wait": 1, "retry_timeout": 2,
             "synchronous_mode": self.settings["synchronous"],
             "synchronous_mode_strict": self.settings["synchronous"],
             "postgresql": {"use_pg_rewind": True, "remove_data_directory_on_rewind_failure": True},
