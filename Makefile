@@ -85,7 +85,7 @@ demo: $(VENV)/linked
 	@echo "Both went as they should. To go on, run '. $(BIN)/activate', and read docs/tutorial/README.md."
 
 demo-ssh: $(VENV)/linked
-	@$(BIN)/python tests/hosts/demo.py
+	@$(BIN)/python -m tests.backends.hosts.demo
 
 # Otherwise each worker compiles all tests, and all that they import, at the same time.
 $(VENV)/compiled: $(VENV)/installed
@@ -127,10 +127,10 @@ rates: $(VENV)/installed
 	$(BIN)/python benchmarks/rates.py
 
 release: $(VENV)/bin/python
-	$(BIN)/python tests/releases/add.py $(REV)
+	$(BIN)/python -m tests.releases.add $(REV)
 
 docs: $(VENV)/installed
-	$(BIN)/python docs/update.py $(PAGES)
+	$(BIN)/python -m docs.update $(PAGES)
 
 site: $(VENV)/linked
 	$(PIP) 'splitbrain[docs]'

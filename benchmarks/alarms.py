@@ -19,9 +19,9 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kept import keep, read
 from machine import machine, peak_memory_mb
 from one_core import search, side_by_side
+from saved_results import keep, read
 from splitbrain.plugins import registry
 from splitbrain.support.workers import cores
 

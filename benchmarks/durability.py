@@ -30,8 +30,8 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from kept import keep, read
 from machine import machine
+from saved_results import keep, read
 
 STORES = Path(__file__).parents[1] / "tests" / "servers" / "durability"
 ADAPTERS = Path(__file__).with_name("durability_adapters.py")

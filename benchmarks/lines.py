@@ -4,7 +4,7 @@
 
 Only this script knows which code is wrong; the ranking sees executions and verdicts.
 
-new_bugs/replays has the first failure of those new bugs that `splitbrain explore` found within about
+planted_bugs/new/replays has the first failure of those new bugs that `splitbrain explore` found within about
 a minute, after `splitbrain shrink` had 25 s or 400 runs. Several are still large.
 """
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from splitbrain.spec.run_spec import RunSpec
 
-NEW_BUGS = Path(__file__).resolve().with_name("new_bugs")
+NEW_BUGS = Path(__file__).resolve().parent / "planted_bugs/new"
 SAMPLES = {"seeded": Path(__file__).parents[1] / "tests" / "replays", "new": NEW_BUGS / "replays"}
 WANTED, FIRST = 0.8, 3
 

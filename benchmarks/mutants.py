@@ -204,8 +204,8 @@ class Comparison:
 
 @cache
 def _drawn_cases() -> ModuleType:
-    sys.path += [str(TESTS / folder) for folder in ("differential", "isolation", "oracles")]
-    return import_module("drawn_cases")
+    sys.path.append(str(ROOT))
+    return import_module("tests.checkers.oracles.drawn_cases")
 
 
 def _printed(work: Callable[[], int], mutant: Mutant | None, limit: float) -> tuple[bool, float, list[str]]:

@@ -21,8 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kept import keep, read
 from machine import machine
+from saved_results import keep, read
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real.search import Budget, RealSearch

@@ -3,12 +3,11 @@
     python benchmarks/search_times.py [BUG...] [--seconds 120] [--tries 1] [--release PYTHON]
     python benchmarks/search_times.py --mutants SYSTEM... [--sample 8]
 
-A BUG is a file of held_out_bugs/, studied_bugs/ or new_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for
-all of those. The default is all of held_out_bugs/. Each is searched on one core, and the pilot runs are not
-counted. `--release` names the interpreter of another installation, whose search is measured beside this
-one's.
+A BUG is a file in planted_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for all of those. The default is
+all of planted_bugs/held_out/. Each is searched on one core, and the pilot runs are not counted. `--release`
+names the interpreter of another installation, whose search is measured beside this one's.
 
-The search was not tuned on held_out_bugs/. Once it is, they measure nothing, and move to studied_bugs/.
+The search was not tuned on held_out/. Once it is, they measure nothing, and move to studied/.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ from machine import machine
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-HELD_OUT = Path(__file__).with_name("held_out_bugs")
+HELD_OUT = Path(__file__).parent / "planted_bugs/held_out"
 SYSTEM = re.compile(r"^class (\w+)\(\w+\):\n(?:(?: .*)?\n)*? +bugs\b.*= \(\)", re.MULTILINE)
 SEEDS_BETWEEN_TRIES = 1_000_000
 

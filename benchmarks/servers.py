@@ -23,8 +23,8 @@ from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
 
-from kept import keep, read
 from machine import machine
+from saved_results import keep, read
 
 PAGE = Path(__file__).parents[1] / "docs/reference/catalog/databases.md"
 ROW = re.compile(r"^\| `splitbrain run (.+?)` \| (?:valid|invalid: .*?`(.+?)`)", re.MULTILINE)

@@ -1,8 +1,8 @@
 """Brings the manual up to date with the code.
 
-    python docs/update.py                    the generated references, and the outputs on all pages
-    python docs/update.py docs/reference     only the references, which takes a few seconds
-    python docs/update.py docs/results.md    only the outputs on that page
+    python -m docs.update                    the generated references, and the outputs on all pages
+    python -m docs.update docs/reference     only the references, which takes a few seconds
+    python -m docs.update docs/results.md    only the outputs on that page
 
 It runs the commands that print the same every time, such as those in simulation. `generate/outputs.py` says
 how a page marks the others.
@@ -14,7 +14,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from generate import api, catalog, commands, outputs
+from docs.generate import api, catalog, commands, outputs
 
 DOCS = Path(__file__).resolve().parent
 REFERENCE = DOCS / "reference"

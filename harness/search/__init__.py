@@ -1,9 +1,9 @@
 """The search for failures: generates cases from seeds, simulates them, and tallies the results.
 
 The search uses no feedback. Placing faults right after rare steps, and continuing from runs that reach rare
-states, finds only one of the bugs of `benchmarks/studied_bugs` that plain seeds miss in the same time. Short
-cases of about 2 s, with a few power cuts each, are left out too: they show few bugs, and would take time from
-the search for the others.
+states, finds only one of the bugs of `benchmarks/planted_bugs/studied` that plain seeds miss in the same
+time. Short cases of about 2 s, with a few power cuts each, are left out too: they show few bugs, and would
+take time from the search for the others.
 
 A chase comes beside a seed's usual case, in every third seed, since replacing those cases lost a bug that
 they had found. The runs, milestones and states that a search counts come only from the usual cases. Python

@@ -8,9 +8,8 @@ import pytest
 import splitbrain
 from splitbrain.histories.errors import CONVERSION_GUIDE
 from splitbrain.main import main
-
-from .test_evidence import native
-from .test_readings import STALE, pairs, rows, saved
+from tests.analysis.test_evidence import native
+from tests.analysis.test_readings import STALE, pairs, rows, saved
 
 
 def steps(*events):

@@ -1,11 +1,11 @@
 """Every registered model decides an ordinary history, and looks at each answer of it."""
 
 import re
-from pathlib import Path
 
 import pytest
 
 import splitbrain
+from benchmarks.made_up_stores import history_of
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.calls import normalise
@@ -13,10 +13,6 @@ from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.search.near_dead_end import refute
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.histories.builder import build_history
-
-with pytest.MonkeyPatch.context() as patch:
-    patch.syspath_prepend(Path(__file__).parents[2] / "benchmarks")
-    from made_up_stores import history_of
 
 MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
 

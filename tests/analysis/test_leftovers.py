@@ -7,9 +7,8 @@ import pytest
 
 import splitbrain
 from splitbrain.main import main
-
-from ..histories.twins import questions_in
-from .test_readings import STALE, pairs, rows, saved
+from tests.analysis.test_readings import STALE, pairs, rows, saved
+from tests.histories.twins import questions_in
 
 
 def events(*calls):

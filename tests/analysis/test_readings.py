@@ -8,8 +8,7 @@ import pytest
 
 import splitbrain
 from splitbrain.main import main
-
-from ..histories.twins import questions_in
+from tests.histories.twins import questions_in
 
 
 def rows(*calls, **common):

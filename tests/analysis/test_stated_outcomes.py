@@ -10,9 +10,8 @@ from hypothesis import strategies as st
 import splitbrain
 from splitbrain.histories.dialects import vocabulary
 from splitbrain.histories.dialects.further_fields import NAMES, is_note
-
-from .test_evidence import FORMATS, native
-from .test_readings import rows
+from tests.analysis.test_evidence import FORMATS, native
+from tests.analysis.test_readings import rows
 
 START = [("write", 1, 1), ("read", None, 1)]
 HISTORIES = {

@@ -18,8 +18,7 @@ from splitbrain.errors import UsageError
 from splitbrain.main import main
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.store.directory import is_run
-
-from ..servers.own_servers import dead_port
+from tests.servers.own_servers import dead_port
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 SEEDED = '[[tests]]\nsystem = "kv"\nbug = "ack-before-sync"\n'

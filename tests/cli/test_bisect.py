@@ -1,6 +1,5 @@
 """`bisect` as a stranger uses it: a repository with a bug in it, and whatever can be wrong."""
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -9,9 +8,7 @@ from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.replay.file import write_replay
 from splitbrain.replay.replay import record
 from splitbrain.spec.run_spec import Place, RunSpec, ScriptedOperation
-
-sys.path.append(str(Path(__file__).parents[1] / "simulation"))
-from planted import REFERENCE, git, plant
+from tests.diagnosis.planted import REFERENCE, git, plant
 
 REPLAYS = Path(__file__).parents[1] / "replays"
 CUT = PlannedFault("cut-1", "power-cut", 0.1, when=Trigger("answer write", {}, "n1"), target="triggered")

@@ -5,8 +5,7 @@ import json
 import pytest
 
 from splitbrain.main import main
-
-from .files_of_others import FORMS, recorded
+from tests.cli.files_of_others import FORMS, recorded
 
 
 @pytest.fixture

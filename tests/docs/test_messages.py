@@ -1,7 +1,8 @@
 """The script that lists our messages and paragraphs, and draws some of them."""
 
-import messages
 import pytest
+
+from docs import messages
 
 SOURCE = '''
 """A docstring is not printed."""

@@ -3,8 +3,9 @@
 import re
 
 import pytest
-import update
-from generate import outputs
+
+from docs import update
+from docs.generate import outputs
 
 PAGES = {page: page.read_text(encoding="utf-8") for page in update.pages_with_output()}
 

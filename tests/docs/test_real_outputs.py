@@ -15,8 +15,9 @@ import venv
 from functools import partial
 
 import pytest
-import update
-from generate.outputs import PART, ROOT, is_real, prepare, save, steps, type_in
+
+from docs import update
+from docs.generate.outputs import PART, ROOT, is_real, prepare, save, steps, type_in
 
 PAGES = [page for page in update.pages_with_output() if any(map(is_real, PART.finditer(page.read_text())))]
 CODES = {"VALID": 0, "HOLDS": 0, "INVALID": 1, "UNKNOWN": 2}

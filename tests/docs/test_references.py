@@ -8,10 +8,10 @@ import subprocess
 import sys
 
 import pytest
-import update
-from generate import api
 
 import splitbrain
+from docs import update
+from docs.generate import api
 
 LISTED = list(api.MODULES)
 

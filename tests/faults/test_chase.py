@@ -114,7 +114,7 @@ def test_a_search_without_partitions_has_no_chase(system, faults):
 
 @pytest.mark.slow
 def test_a_search_finds_what_only_a_chase_shows_and_can_name_its_case():
-    bug = f"{TOP}/benchmarks/studied_bugs/raft_old_heartbeat_confirms.py:RaftOldHeartbeatConfirms"
+    bug = f"{TOP}/benchmarks/planted_bugs/studied/raft_old_heartbeat_confirms.py:RaftOldHeartbeatConfirms"
     task = Task(bug, (), Limits(), sample=0)
     found = next(run for run in map(task.prepare(), range(1007, 3000, 3)) if run.verdict == "invalid")
     case = case_of(task.space(), found)

@@ -1,6 +1,6 @@
 """Random histories, written in each format after changes that must not change their verdict.
 
-python tests/histories/rewritten.py 100000     so many for each format
+python -m tests.histories.rewritten 100000     so many for each format
 """
 
 import csv

@@ -7,8 +7,7 @@ import pytest
 
 import splitbrain
 from splitbrain.histories import HistoryError
-
-from .rewritten import FORMATS, disagreement
+from tests.histories.rewritten import FORMATS, disagreement
 
 HEADER = "client,op,key,value,start,end\n"
 RESULTS = "client,op,key,value,result,start,end\n"

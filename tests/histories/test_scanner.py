@@ -6,12 +6,12 @@ import json
 import random
 
 import pytest
-from small_transactions import lines_of
 
 from splitbrain.checkers.isolation.transactions import read_transactions
 from splitbrain.histories import HistoryError, read_history, reading
 from splitbrain.histories.readers import scan_entries, scanner, source, transactions
 from splitbrain.kernels import runtime as kernels
+from tests.checkers.isolation.small_transactions import lines_of
 
 pytestmark = pytest.mark.skipif(
     not kernels.is_compiled(scan_entries.scan_lines), reason="the package was built without a C compiler"

@@ -11,8 +11,7 @@ import pytest
 import splitbrain
 from splitbrain.analysis.options import CheckOptions
 from splitbrain.analysis.shown_reading import shown_reading
-
-from .twins import answered, judge, pasted, questions_in, write_twin
+from tests.histories.twins import answered, judge, pasted, questions_in, write_twin
 
 HARD = {
     75: "a flag that another field explains",

@@ -3,7 +3,7 @@
 A dialect is a layout, names for the fields, ways to tell outcomes, and further fields that mean nothing.
 About one name in six is made up, so that no list has it. Each twin comes with its true reading.
 
-`python tests/histories/twins.py 500` counts the verdicts of so many dialects.
+`python -m tests.histories.twins 500` counts the verdicts of so many dialects.
 """
 
 import csv

@@ -25,8 +25,7 @@ from splitbrain.spec.ending import Ending
 from splitbrain.systems.contract import SECOND, Member
 from splitbrain.systems.system import System
 from splitbrain.verdict import conclude
-
-from .stories import CONFLICT
+from tests.judging.stories import CONFLICT
 
 TICK = SECOND // 4
 RECOVERY, STARTUP, JOB_PATIENCE = 3, 15, 15

@@ -23,8 +23,7 @@ from splitbrain.search.real.verdict import verdict_of
 from splitbrain.support.subcommand import Subcommand
 from splitbrain.systems.contract import SECOND
 from splitbrain.verdict import Gate, conclude
-
-from .model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Run
+from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Run
 
 FAULTS = ("kill", "pause")
 TWO_MINUTES = search.Budget(120, jobs=1)

@@ -5,8 +5,21 @@ from msgspec.structs import replace
 
 from splitbrain.backends.lives import KILL, STOP, ChildCrash
 from splitbrain.judging.rules.exits import crashes, judge_exits, judge_staying_up, stay_up_time
-
-from .stories import ROT, WIPE, Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from tests.judging.stories import (
+    ROT,
+    WIPE,
+    Store,
+    asked,
+    ending,
+    facts,
+    fault,
+    killed,
+    life,
+    node,
+    ns,
+    outcome,
+    worker,
+)
 
 SEGFAULT = "signal 11 (SIGSEGV)"
 TRACEBACK = 'Traceback (most recent call last):\n  File "a.py", line 1\n'

@@ -8,8 +8,7 @@ from pathlib import Path
 
 from splitbrain.report.sanity_checks import observed_text
 from splitbrain.systems.contract import SECOND
-
-from .model import Cluster, Defect, Run
+from tests.judging.model import Cluster, Defect, Run
 
 GOLDEN = Path(__file__).with_name("golden.txt")
 KILL, KILL_WORKER = (("kill", "api2", 6),), (("kill", "worker1", 5), ("stop", "db", 3))

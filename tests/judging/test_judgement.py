@@ -13,8 +13,21 @@ from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.workers import judge_workers
 from splitbrain.store.run_journals import RunResult
 from splitbrain.verdict import conclude
-
-from .stories import CONFLICT, ROT, WIPE, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from tests.judging.stories import (
+    CONFLICT,
+    ROT,
+    WIPE,
+    asked,
+    ending,
+    facts,
+    fault,
+    killed,
+    life,
+    node,
+    ns,
+    outcome,
+    worker,
+)
 
 SOUND = asked("n1 n2 n3", 0, 30)
 DRAIN = {"job_patience": ns(20), "ending": ending(final=10)}

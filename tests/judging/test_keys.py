@@ -4,8 +4,7 @@ import pytest
 
 from splitbrain.judging.rules.keys import final_reads_answered, judge_keys
 from splitbrain.runner.key_rounds import unused_keys
-
-from .stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
+from tests.judging.stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
 
 END = ending(final=10, read_back=10, keys=2)
 OTHER_KEY = asked("n1 n2", 0, 40, key="good")

@@ -13,8 +13,7 @@ from splitbrain.report.tested import exposure_in_words, not_tested_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.promise import NodeNote
 from splitbrain.systems.system import Leader, NotePattern
-
-from .stories import Store, asked, ending, facts, fault, node, ns
+from tests.judging.stories import Store, asked, ending, facts, fault, node, ns
 
 SERVED = asked("n1 n2 n3", 0, 12)
 UNSEEN = fault(7, 8, name="pause", took_effect=False)

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from .model import (
+from tests.judging.model import (
     FAULTS,
     KEYS,
     LAYOUTS,

@@ -10,8 +10,7 @@ from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.rates import judge_rates, remarks_on_excused_failures
 from splitbrain.judging.rules.shares import Share, chance_of_rise
 from splitbrain.judging.rules.waiting import Next
-
-from .stories import Store, asked, ending, facts, fault, life, node, ns, outcome
+from tests.judging.stories import Store, asked, ending, facts, fault, life, node, ns, outcome
 
 ALL = "n1 n2 n3"
 

@@ -12,9 +12,8 @@ from splitbrain.report.real_search import render_search
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.runs import Capacity
 from splitbrain.search.real.search import Budget
-
-from .model import NEEDED
-from .searches import FAULTS, World, modelled_space, searched
+from tests.judging.model import NEEDED
+from tests.judging.searches import FAULTS, World, modelled_space, searched
 
 SEARCHES = 8
 

@@ -3,8 +3,20 @@
 import pytest
 
 from splitbrain.judging.rules.service import judge_service
-
-from .stories import CONFLICT, ROT, WIPE, Store, asked, ending, facts, fault, life, node, ns, outcome
+from tests.judging.stories import (
+    CONFLICT,
+    ROT,
+    WIPE,
+    Store,
+    asked,
+    ending,
+    facts,
+    fault,
+    life,
+    node,
+    ns,
+    outcome,
+)
 
 BEFORE = asked("n1 n2 n3", 0, 5)
 LEADER = [*asked("n1", 0, 5), *asked("n2 n3", 0, 5, "fail")]

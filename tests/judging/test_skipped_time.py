@@ -9,8 +9,7 @@ from splitbrain.judging.rules.keys import judge_keys
 from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.waiting import Next
 from splitbrain.judging.rules.workers import judge_workers
-
-from .stories import asked, ending, facts, killed, life, node, ns, outcome, worker
+from tests.judging.stories import asked, ending, facts, killed, life, node, ns, outcome, worker
 
 SKIP = {"skip_idle": ns(100)}
 BEFORE = asked("n1", 0, 5)

@@ -7,8 +7,7 @@ from splitbrain.judging.rules.exits import judge_staying_up
 from splitbrain.judging.rules.rates import judge_rates
 from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.stalls import judge_cut_off, judge_stalls
-
-from .stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from tests.judging.stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 
 ALL = "n1 n2 n3"
 AT_FIRST, FOLLOWERS = asked(ALL, 0, 5), asked("n2 n3", 0, 45, "fail")

@@ -3,8 +3,20 @@
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.waiting import Next
 from splitbrain.servers.adapter import LEADERS
-
-from .stories import CONFLICT, ROT, Store, asked, ending, facts, fault, killed, life, node, ns, worker
+from tests.judging.stories import (
+    CONFLICT,
+    ROT,
+    Store,
+    asked,
+    ending,
+    facts,
+    fault,
+    killed,
+    life,
+    node,
+    ns,
+    worker,
+)
 
 WAIT, GO_ON, DRAIN, STOP = Next.WAIT, Next.GO_ON, Next.DRAIN, Next.STOP
 BEFORE = asked("n1 n2 n3", 0, 5)

@@ -44,11 +44,13 @@ pytestmark = pytest.mark.slow
 def run(tmp_path):
     """Run pytest on `TESTS`, and return what it prints."""
     (tmp_path / "test_it.py").write_text(TESTS)
-    (tmp_path / "pytest.ini").write_text("[pytest]\naddopts = -p new_seeds -p selection")
+    (tmp_path / "pytest.ini").write_text(
+        "[pytest]\naddopts = -p tests.fixtures.new_seeds -p tests.fixtures.selection"
+    )
     (tmp_path / "passed").touch()
 
     def run(*options, program=ONCE, **variables):
-        variables |= {"PYTHONPATH": str(TOP / "tests/plugins"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        variables |= {"PYTHONPATH": str(TOP), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
         command = [sys.executable, "-c", f"import pytest, sys\n{program}", *options]
         return subprocess.run(
             command, cwd=tmp_path, env=os.environ | variables, capture_output=True, text=True, check=False

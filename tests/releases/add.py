@@ -21,7 +21,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-import usage
+from tests.releases import usage
 
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent

@@ -6,9 +6,10 @@ import subprocess
 from functools import cache
 
 import pytest
-import usage
-from forking import forking
-from records import RELEASES, recorded, unpacked
+
+from tests.releases import usage
+from tests.releases.forking import forking
+from tests.releases.records import RELEASES, recorded, unpacked
 
 SEARCHES = ("mutate kv", "explore kv")
 """These are long, and read nothing that a release stored."""

@@ -1,13 +1,13 @@
 """Every subcommand, flag, registered name and Python name of a release is still there."""
 
-import interface
 import pytest
-from records import RELEASES, recorded
 
 import splitbrain
 from splitbrain.compat.flags import current_words
 from splitbrain.compat.moved import MEMBERS, MODULES, MOVED, NAMES
 from splitbrain.plugins import registry
+from tests.releases import interface
+from tests.releases.records import RELEASES, recorded
 
 pytestmark = pytest.mark.filterwarnings("ignore::splitbrain.compat.forwarding.OldFormWarning")
 

@@ -7,7 +7,6 @@ from dataclasses import fields
 from random import Random
 
 import pytest
-from records import RELEASES, unpacked
 
 from splitbrain import History, check, load_history
 from splitbrain.checkers import models
@@ -21,6 +20,7 @@ from splitbrain.systems import contract
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.testing import ViolationFound, simulate
+from tests.releases.records import RELEASES, unpacked
 
 SAME_EXAMPLE = ("01f1afb", "8cbafac", "5575604")
 """These have the pytest example of the release before them, which takes a minute."""

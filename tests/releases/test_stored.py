@@ -6,7 +6,6 @@ import tomllib
 from http import HTTPStatus
 
 import pytest
-from records import RELEASES, unpacked
 
 from splitbrain.campaign.journal import read_runs
 from splitbrain.checkers.verifier import verify
@@ -22,6 +21,7 @@ from splitbrain.replay.file import read_replay
 from splitbrain.replay.regression import retest
 from splitbrain.store.directory import RunDirectory
 from splitbrain.web.site import Site
+from tests.releases.records import RELEASES, unpacked
 
 FIRST, SECOND = "d326804", "7d8a0b4"
 

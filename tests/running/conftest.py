@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import pytest
 
-from ..servers.own_servers import servers
-from .hosts import redis
+from tests.running.hosts import redis
+from tests.servers.own_servers import servers
 
 
 class Ended(NamedTuple):

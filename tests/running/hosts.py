@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from ..servers.own_servers import PASSWORD, free_port, until
+from tests.servers.own_servers import PASSWORD, free_port, until
 
 LOOKALIKE = "splitbrain_notes"
 """A name of the owner's."""

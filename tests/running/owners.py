@@ -11,7 +11,16 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from ..servers.own_servers import PASSWORD, MariaDB, MySQL, PostgreSQL, Redis, eventually, free_port, until
+from tests.servers.own_servers import (
+    PASSWORD,
+    MariaDB,
+    MySQL,
+    PostgreSQL,
+    Redis,
+    eventually,
+    free_port,
+    until,
+)
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 SECRET_KEY = "a-secret-key"

@@ -8,9 +8,8 @@ import pytest
 from splitbrain.plugins import registry
 from splitbrain.running.system import as_running_system
 from splitbrain.support.server_settings import AT
-
-from ..servers.own_servers import PASSWORD, servers
-from . import hosts
+from tests.running import hosts
+from tests.servers.own_servers import PASSWORD, servers
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

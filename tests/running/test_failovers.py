@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from ..servers.own_servers import PostgreSQL, free_port, servers, until
+from tests.servers.own_servers import PostgreSQL, free_port, servers, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

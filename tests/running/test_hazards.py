@@ -5,8 +5,8 @@ from contextlib import ExitStack, nullcontext
 
 import pytest
 
-from ..servers.own_servers import MariaDB, PostgreSQL, Redis, dead_port, eventually, servers
-from . import owners
+from tests.running import owners
+from tests.servers.own_servers import MariaDB, PostgreSQL, Redis, dead_port, eventually, servers
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

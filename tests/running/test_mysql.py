@@ -5,10 +5,9 @@ import pytest
 from splitbrain.running.endpoints import Endpoint
 from splitbrain.running.hazards import Absent, Present, Unknown
 from splitbrain.running.sql_servers.mysql_replicas import Replicas
-
-from ..servers.own_servers import MYSQLD, MariaDB, MySQL, eventually, proxy, servers
-from . import owners
-from .test_hazards import assert_refused
+from tests.running import owners
+from tests.running.test_hazards import assert_refused
+from tests.servers.own_servers import MYSQLD, MariaDB, MySQL, eventually, proxy, servers
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.nightly]
 

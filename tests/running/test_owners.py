@@ -2,8 +2,8 @@
 
 import pytest
 
-from ..servers.own_servers import MYSQLD, eventually, servers
-from . import owners
+from tests.running import owners
+from tests.servers.own_servers import MYSQLD, eventually, servers
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -14,9 +14,8 @@ from splitbrain.running.endpoints import Endpoint
 from splitbrain.running.hazards import Absent, Inspection, Present, Unknown, answer_to
 from splitbrain.running.sql_servers import mysql, postgresql
 from splitbrain.servers import ServerNode
-
-from ..servers.own_servers import MYSQLD, PASSWORD, MariaDB, MySQL, PostgreSQL, Redis, servers
-from . import owners
+from tests.running import owners
+from tests.servers.own_servers import MYSQLD, PASSWORD, MariaDB, MySQL, PostgreSQL, Redis, servers
 
 REMARK, WARNING, OTHER_PROOF = "a remark", "a warning", "another question proves it"
 

@@ -8,8 +8,7 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.judgement import judge_facts
-
-from ..judging.stories import NODES, asked, ending, facts, fault, node, ns
+from tests.judging.stories import NODES, asked, ending, facts, fault, node, ns
 
 ENDPOINTS = [node(name, up_when="attached") for name in NODES]
 TIMES = (10, 20, 30)

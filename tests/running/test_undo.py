@@ -14,8 +14,7 @@ from splitbrain.runner.prepare import prepare
 from splitbrain.running.endpoints import secrets_forgotten
 from splitbrain.spec.keywords import run_options
 from splitbrain.testing import deploy
-
-from ..servers.own_servers import PASSWORD, dead_port
+from tests.servers.own_servers import PASSWORD, dead_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

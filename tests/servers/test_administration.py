@@ -16,8 +16,7 @@ from splitbrain.faults.plan import PlannedFault
 from splitbrain.faults.targets import ClusterView, UnresolvedTargetError
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.servers.launch import Deployment
-
-from .test_runs import plan, splitbrain
+from tests.servers.test_runs import plan, splitbrain
 
 TOY = Path(__file__).with_name("toy.py")
 TOML = """\

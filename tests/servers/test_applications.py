@@ -9,9 +9,8 @@ import pytest
 
 from splitbrain.backends.base import Kill, Restart, Terminate
 from splitbrain.backends.events import NodeExited, NodeNoted
-
-from .test_roles import adapter
-from .test_runs import plan, splitbrain
+from tests.servers.test_roles import adapter
+from tests.servers.test_runs import plan, splitbrain
 
 pytestmark = pytest.mark.cluster
 

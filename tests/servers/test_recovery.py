@@ -12,8 +12,7 @@ import pytest
 from splitbrain.report.verdict import render_verdict, with_witness
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.shrink.folders import exits_again, fails_again
-
-from .test_runs import splitbrain
+from tests.servers.test_runs import splitbrain
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 STORE = Path(__file__).with_name("fragile_store.py")

@@ -20,8 +20,7 @@ from splitbrain.search.real.space import open_space
 from splitbrain.servers.faults.lookup import beyond_roles
 from splitbrain.servers.node_path import NodePath
 from splitbrain.servers.roles import method_of
-
-from .test_runs import plan, splitbrain, variant
+from tests.servers.test_runs import plan, splitbrain, variant
 
 APP = """nodes = {
         "db": 1,

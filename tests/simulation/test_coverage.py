@@ -17,8 +17,7 @@ from splitbrain.spec.resolve import resolve
 from splitbrain.systems.kv.bugs import AckBeforeSync
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.raft.node import RaftNode
-
-from .failing_cases import spec
+from tests.simulation.failing_cases import spec
 
 ALONE = PlannedFault("partition-1", "partition", 1.5, at=1.5, parameters={"shape": "leader-alone"})
 PAUSE = PlannedFault("pause-1", "pause", 0.5, at=2.0, target="one")

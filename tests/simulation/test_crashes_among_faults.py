@@ -4,8 +4,7 @@ from splitbrain.backends.sim.overrides import CrashPoint
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
-
-from .failing_cases import spec
+from tests.simulation.failing_cases import spec
 
 MILLISECOND = 1_000_000
 SECOND = 1_000 * MILLISECOND

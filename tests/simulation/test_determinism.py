@@ -12,8 +12,7 @@ from splitbrain.simulation.determinism import compare_traces
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import ScriptedOperation
-
-from .failing_cases import spec
+from tests.simulation.failing_cases import spec
 
 UNFAITHFUL = f"{Path(__file__).with_name('unfaithful.py')}:UnfaithfulSystem"
 CASE = spec(UNFAITHFUL, 3, "register", 7, Plan(0, 0.3, 0.1), patience=0.0, rate=60.0)

@@ -18,8 +18,7 @@ from splitbrain.simulation.edits import (
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import ScriptedOperation
-
-from .failing_cases import STALE_READ, spec
+from tests.simulation.failing_cases import STALE_READ, spec
 
 SECOND = 1_000_000_000
 

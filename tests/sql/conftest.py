@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from ..servers.own_servers import PostgreSQL, free_port, servers
+from tests.servers.own_servers import PostgreSQL, free_port, servers
 
 
 class Ended(NamedTuple):

@@ -12,8 +12,7 @@ from splitbrain.sql.stepper import step_through
 from splitbrain.sql.survey import POSSIBLE, Surveyor
 from splitbrain.sql.trials import ANOMALY_OF_SHAPE
 from splitbrain.sql.witnesses import Spec, finding_of
-
-from ..servers.own_servers import dead_port, proxy, servers
+from tests.servers.own_servers import dead_port, proxy, servers
 
 DIRTY_WRITE, REPEATED_READ, LOST_UPDATE = (
     next(shape for shape, own in ANOMALY_OF_SHAPE.items() if own == anomaly)

@@ -7,14 +7,13 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from one_node import OneNode
-
 from splitbrain import build_history, check
 from splitbrain.checkers.protocols.consensus import Consensus
 from splitbrain.checkers.protocols.convergence import Convergence
 from splitbrain.systems.contract import SECOND, Received, TimerFired
 from splitbrain.systems.errors import ABORT, KEY_DOES_NOT_EXIST, TEMPORARILY_UNAVAILABLE
 from splitbrain.systems.promise import NodeNote, Run
+from tests.systems.one_node import OneNode
 
 TICK = 0.01
 MODELS = {"propose": "consensus", "txn": "list-append", "read": "register", "write": "register"}

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from one_node import OneNode
-
 from splitbrain import check
 from splitbrain.checkers.protocols.raft.check import RaftSafety
 from splitbrain.systems.contract import Received
 from splitbrain.systems.json_text import frozen
 from splitbrain.systems.node import ADMINISTRATOR
 from splitbrain.systems.promise import NodeNote
+from tests.systems.one_node import OneNode
 
 TICK = 0.01
 

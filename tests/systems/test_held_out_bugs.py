@@ -1,4 +1,4 @@
-"""The bugs in `benchmarks/held_out_bugs` are real: each has a schedule that only the correct system passes.
+"""The planted bugs in `held_out/` are real: each has a schedule that only the correct system passes.
 
 Each schedule has the name of its bug's file, whose docstring describes it.
 """
@@ -7,15 +7,15 @@ import runpy
 from pathlib import Path
 
 import pytest
-from all_nodes import AllNodes
-from scripted_cluster import nothing
-from test_new_bugs import elect, write_and_read
-from test_new_raft_bugs import sharded, with_entries
-from test_studied_bugs import led_by_n1, write_several
 
 import splitbrain
+from tests.systems.all_nodes import AllNodes
+from tests.systems.scripted_cluster import nothing
+from tests.systems.test_new_bugs import elect, write_and_read
+from tests.systems.test_new_raft_bugs import sharded, with_entries
+from tests.systems.test_studied_bugs import led_by_n1, write_several
 
-FOLDER = Path(__file__).parents[2] / "benchmarks" / "held_out_bugs"
+FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/held_out"
 
 
 def raft_step_down_rolls_back(system):

@@ -1,4 +1,4 @@
-"""The bugs in `benchmarks/new_bugs` are real: under one schedule each breaks a promise that its system keeps.
+"""The planted bugs in `new/` are real: under one schedule each breaks a promise that its system keeps.
 
 Each schedule has the name of its bug's file, whose docstring tells it in words.
 """
@@ -7,12 +7,12 @@ import importlib.util
 from pathlib import Path
 
 import pytest
-from all_nodes import AllNodes
 
 import splitbrain
 from splitbrain.systems import System
+from tests.systems.all_nodes import AllNodes
 
-FOLDER = Path(__file__).parents[2] / "benchmarks" / "new_bugs"
+FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/new"
 ELECTION = ("prepare", "promise")
 
 

@@ -1,4 +1,4 @@
-"""The bugs in benchmarks/new_bugs that concern Raft and the sharded store are real.
+"""The bugs in benchmarks/planted_bugs/new that concern Raft and the sharded store are real.
 
 Each has a schedule, described in its file, that breaks a promise with the bug and none without.
 """
@@ -9,13 +9,13 @@ import runpy
 from pathlib import Path
 
 import pytest
-from scripted_cluster import ScriptedCluster, nothing
 
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.sharded_kv import ShardedKv
 from splitbrain.systems.sharded_kv.placement import shard_of
+from tests.systems.scripted_cluster import ScriptedCluster, nothing
 
-NEW_BUGS = Path(__file__).parents[2] / "benchmarks" / "new_bugs"
+NEW_BUGS = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/new"
 
 
 def buggy(name):

@@ -4,12 +4,12 @@ import traceback
 from pathlib import Path
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.contract import Note, Now, Received, Reply, Started
 from splitbrain.systems.node import Node
 from splitbrain.systems.outbox import ContractError
 from splitbrain.systems.system import system_of
+from tests.systems.one_node import OneNode
 
 
 class Shop(Node):

@@ -1,4 +1,4 @@
-"""The bugs in `benchmarks/studied_bugs` are real: each has a schedule that only the correct system passes.
+"""The planted bugs in `studied/` are real: each has a schedule that only the correct system passes.
 
 Each schedule has the name of its bug's file, whose docstring describes it.
 """
@@ -7,10 +7,11 @@ import runpy
 from pathlib import Path
 
 import pytest
-from all_nodes import AllNodes
-from scripted_cluster import ScriptedCluster, nothing
 
-FOLDER = Path(__file__).parents[2] / "benchmarks" / "studied_bugs"
+from tests.systems.all_nodes import AllNodes
+from tests.systems.scripted_cluster import ScriptedCluster, nothing
+
+FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/studied"
 
 
 def led_by_n1(system, servers, **settings):

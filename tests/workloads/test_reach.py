@@ -12,8 +12,7 @@ from splitbrain.runner.prepare import prepare
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.options import RunOptions
-
-from .reach import commands, containers, coordination, jobs, keys, maelstrom, transactions
+from tests.workloads.reach import commands, containers, coordination, jobs, keys, maelstrom, transactions
 
 CASES = [
     case

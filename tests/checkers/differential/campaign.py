@@ -1,6 +1,6 @@
 """Runs of every algorithm on very many histories, in shards: each begins from a seed of its own.
 
-    python tests/checkers/differential/campaign.py 1000000 stack queue --log FILE
+    python -m tests.checkers.differential.campaign 1000000 stack queue --log FILE
 
 compares a million different histories of each of these data types and appends a line of JSON to the file for
 each shard. A run that was stopped goes on behind the last shard in the file, which also counts towards a
@@ -15,11 +15,11 @@ from itertools import count
 from operator import add
 from pathlib import Path
 
-from every_algorithm import Judge
-from many_histories import Histories
-from sequential_types import TYPES
-from small_histories import shrunk
-from whole_checker import complaint
+from tests.checkers.differential.every_algorithm import Judge
+from tests.checkers.differential.many_histories import Histories
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import shrunk
+from tests.checkers.differential.whole_checker import complaint
 
 BATCH = 200
 TRIALS = (40, 440, 4_040)

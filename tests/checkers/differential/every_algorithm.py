@@ -9,8 +9,6 @@ from heapq import merge
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
-from small_histories import CLIENTS, MOST
-
 from splitbrain.checkers.budget import Budget, Watch
 from splitbrain.checkers.linearizability import dispatch
 from splitbrain.checkers.linearizability.calls import normalise
@@ -21,6 +19,7 @@ from splitbrain.checkers.linearizability.search.compiled import run
 from splitbrain.checkers.linearizability.search.lagrangian import pricing, relaxed_graph
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.histories.builder import HistoryBuilder
+from tests.checkers.differential.small_histories import CLIENTS, MOST
 
 MODELS = {model.name: model for model in BUILT_IN}
 CHOSEN = "auto"

@@ -7,8 +7,8 @@ the same: it tries every order, and knows nothing of the checker. That both orac
 from random import Random
 from typing import Any, NamedTuple
 
-from sequential_types import DataType
-from small_histories import CLIENTS, CRASH, MOST, NEVER, RETURN, WEIGHTS, lines_of
+from tests.checkers.differential.sequential_types import DataType
+from tests.checkers.differential.small_histories import CLIENTS, CRASH, MOST, NEVER, RETURN, WEIGHTS, lines_of
 
 SHARD = 10_000
 """So many histories come from one seed, one after the other."""

@@ -10,7 +10,8 @@ import random
 from typing import Any, NamedTuple
 
 from hypothesis import strategies as st
-from sequential_types import FRESH
+
+from tests.checkers.differential.sequential_types import FRESH
 
 CLIENTS = 3
 MOST = 8

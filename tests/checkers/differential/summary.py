@@ -1,16 +1,15 @@
 """The logs of campaigns as a table.
 
-python tests/checkers/differential/summary.py FILE...
+python -m tests.checkers.differential.summary FILE...
 """
 
 import json
 import sys
 from pathlib import Path
 
-from every_algorithm import MODELS, algorithms_of
-from sequential_types import TYPES
-
-from campaign import Tally
+from tests.checkers.differential.campaign import Tally
+from tests.checkers.differential.every_algorithm import MODELS, algorithms_of
+from tests.checkers.differential.sequential_types import TYPES
 
 ALGORITHMS = ("zones", "kernel", "priced")
 TITLES = ("data type", "different", "valid", "crashed", "own algorithm", *ALGORITHMS, "whole checker")

@@ -12,8 +12,6 @@ import hypothesis
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from sequential_types import TYPES, text
-from small_histories import calls_of, events, linearizable, lines_of
 
 from splitbrain.checkers.linearizability.check import UNSET, check_linearizable
 from splitbrain.checkers.models import BUILT_IN, ModelMismatch, choose
@@ -24,6 +22,8 @@ from splitbrain.report.explanation import paragraph, render_explanation
 from splitbrain.report.verdict import render_verdict
 from splitbrain.report.witness.dot import render_dot
 from splitbrain.report.witness.page import render_page
+from tests.checkers.differential.sequential_types import TYPES, text
+from tests.checkers.differential.small_histories import calls_of, events, linearizable, lines_of
 
 MODELS = {model.name: model for model in BUILT_IN}
 METHODS = next(each.type.choices for each in check.params if each.name == "method")

@@ -3,16 +3,16 @@
 from itertools import islice
 
 import pytest
-from every_algorithm import WHOLE, together
 from hypothesis import given, settings
-from many_histories import Histories
-from sequential_types import TYPES
-from small_histories import calls_of, events, linearizable
 
-from campaign import BATCH, Campaign, compare, complaints
 from splitbrain.checkers.linearizability.fast import zones
 from splitbrain.checkers.linearizability.search import crashed_calls
 from splitbrain.histories import build_history
+from tests.checkers.differential.campaign import BATCH, Campaign, compare, complaints
+from tests.checkers.differential.every_algorithm import WHOLE, together
+from tests.checkers.differential.many_histories import Histories
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import calls_of, events, linearizable
 
 SAMPLE = 440
 OF_ITS_OWN = {

@@ -8,12 +8,12 @@ import re
 from collections import Counter
 
 import pytest
-from sequential_types import TYPES, text
-from small_histories import calls_of, drawn, lines_of
-from whole_checker import MODELS
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.histories import build_history
+from tests.checkers.differential.sequential_types import TYPES, text
+from tests.checkers.differential.small_histories import calls_of, drawn, lines_of
+from tests.checkers.differential.whole_checker import MODELS
 
 NAMES = (
     *("register", "register, unique values", "cas-register", "cas-register, unique values"),

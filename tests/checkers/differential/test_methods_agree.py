@@ -8,11 +8,11 @@ import json
 
 import pytest
 from hypothesis import given, settings
-from sequential_types import TYPES
-from small_histories import drawn, events, lines_of, shrunk
-from whole_checker import WHOLE, complaint
 
 from splitbrain.cli.check import check
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import drawn, events, lines_of, shrunk
+from tests.checkers.differential.whole_checker import WHOLE, complaint
 
 METHODS = next(each.type.choices for each in check.params if each.name == "method")
 SAMPLE = 300

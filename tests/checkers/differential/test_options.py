@@ -10,11 +10,11 @@ from itertools import permutations
 from random import Random
 
 import pytest
-from sequential_types import TYPES, text
-from small_histories import NEVER, Call, drawn, linearizable, lines_of
 
 import splitbrain
 from splitbrain.analysis.options import KEYWORDS
+from tests.checkers.differential.sequential_types import TYPES, text
+from tests.checkers.differential.small_histories import NEVER, Call, drawn, linearizable, lines_of
 
 DRAWN = {"initial", "initials", "keyed", "order", "numbers", "null", "nil_reads", "failed_cas"}
 DRAWN |= {"consistency", "method", "map", "rename", "ignore"}

@@ -1,23 +1,19 @@
 """The search from read to read finds only true orders, and finds them in long histories with little work."""
 
-from pathlib import Path
 from random import Random
 
 import pytest
-import sequential_types
-from small_histories import drawn, lines_of
-from whole_checker import complaint
 
+from benchmarks.made_up_stores import history_of
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import banks, counters, read_by_read
 from splitbrain.checkers.models import Bank, Counter
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
-
-with pytest.MonkeyPatch.context() as patch:
-    patch.syspath_prepend(Path(__file__).parents[3] / "benchmarks")
-    from made_up_stores import history_of
+from tests.checkers.differential import sequential_types
+from tests.checkers.differential.small_histories import drawn, lines_of
+from tests.checkers.differential.whole_checker import complaint
 
 TYPES = {name: sequential_types.TYPES[name] for name in ("bank", "bank, unknown opening", "overdraft-bank")}
 TYPES["rising counter"] = sequential_types.Counter(1, 2, 3, 0)

@@ -4,8 +4,6 @@ import itertools
 import random
 
 import pytest
-from sequential_types import TYPES
-from small_histories import calls_of, drawn, linearizable, lines_of
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability.calls import normalise
@@ -15,6 +13,8 @@ from splitbrain.checkers.linearizability.outcome import Refutation
 from splitbrain.checkers.models import CasRegister, ListAppend, MultiRegister, RwRegister
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import calls_of, drawn, linearizable, lines_of
 
 NAMES = [
     name for name, each in TYPES.items() if each.model in ("list-append", "rw-register", "multi-register")

@@ -6,9 +6,6 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
-import sequential_types
-from small_histories import calls_of, drawn, linearizable, lines_of
-from whole_checker import MODELS
 
 from splitbrain.checkers.budget import Watch
 from splitbrain.checkers.linearizability import check
@@ -19,6 +16,9 @@ from splitbrain.checkers.linearizability.outcome import Decided, Undecided
 from splitbrain.checkers.linearizability.search import near_dead_end
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
+from tests.checkers.differential import sequential_types
+from tests.checkers.differential.small_histories import calls_of, drawn, linearizable, lines_of
+from tests.checkers.differential.whole_checker import MODELS
 
 TYPES = sequential_types.TYPES | {"counter, growing": sequential_types.Counter(1, 1, 2, 0)}
 BANKS = ["bank", "bank, unknown opening", "overdraft-bank"]

@@ -2,12 +2,11 @@
 
 import json
 
-from small_histories import calls_of, linearizable
-
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
+from tests.checkers.differential.small_histories import calls_of, linearizable
 
 MODELS = {model.name: model for model in BUILT_IN}
 WHOLE = ("auto", "configurations")

@@ -1,6 +1,6 @@
 """Compares every isolation level with the oracle on very many small histories.
 
-    python tests/checkers/isolation/campaign.py 1000000 --log FILE
+    python -m tests.checkers.isolation.campaign 1000000 --log FILE
 
 compares so many histories of lists and as many of registers, and appends a line of JSON to the file for each
 hundred. A run that was stopped goes on behind the last line; several may share a file if each has its own
@@ -13,7 +13,7 @@ import sys
 from collections import Counter
 from pathlib import Path
 
-from every_level import compare
+from tests.checkers.isolation.every_level import compare
 
 BATCH = 100
 

@@ -5,9 +5,6 @@ from collections import Counter
 from contextlib import suppress
 from functools import cache
 
-from oracle import BESIDE, holds
-from small_transactions import lines_of, with_versions
-
 from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.isolation.level_names import LevelError, decide_between
 from splitbrain.checkers.isolation.levels import LEVELS, implied
@@ -15,6 +12,8 @@ from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
 from splitbrain.histories.history import OK
+from tests.checkers.isolation.oracle import BESIDE, holds
+from tests.checkers.isolation.small_transactions import lines_of, with_versions
 
 DEFINED = {
     "strong-session-read-uncommitted": ("read-uncommitted", "session"),

@@ -8,14 +8,14 @@ from collections import Counter
 from random import Random
 
 import pytest
-from every_level import DEFINED
-from oracle import holds
-from small_transactions import lines_of
 
 import splitbrain
 from splitbrain.checkers.isolation.level_names import BETWEEN
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.histories import build_history
+from tests.checkers.isolation.every_level import DEFINED
+from tests.checkers.isolation.oracle import holds
+from tests.checkers.isolation.small_transactions import lines_of
 
 
 def with_repeats(seed, *, lists):

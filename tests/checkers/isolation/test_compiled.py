@@ -3,7 +3,6 @@
 import json
 
 import pytest
-from small_transactions import lines_of
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.isolation.check import check_isolation
@@ -11,6 +10,7 @@ from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.histories import build_history, columns
 from splitbrain.kernels import runtime as kernels
+from tests.checkers.isolation.small_transactions import lines_of
 
 
 @pytest.mark.slow

@@ -1,13 +1,13 @@
 """Inferred dependencies convict no history that the verifier does not convict too."""
 
 import pytest
-from small_transactions import lines_of
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation import check, list_append, second_opinion
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.histories import build_history
+from tests.checkers.isolation.small_transactions import lines_of
 
 APPEND, READ = [["append", "x", 1]], [["r", "x", [1]]]
 

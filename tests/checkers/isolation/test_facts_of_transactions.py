@@ -11,11 +11,11 @@ from math import inf
 from types import SimpleNamespace
 
 import pytest
-from small_transactions import lines_of
 
 from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.histories import build_history
+from tests.checkers.isolation.small_transactions import lines_of
 
 LEVELS = ("strict-serializable", "strong-session-snapshot-isolation", "causal")
 SHAPES = {

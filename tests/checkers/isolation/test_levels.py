@@ -1,8 +1,9 @@
 """Every level, on lists and on registers, is decided as by trying every order, and proved."""
 
 import pytest
-from every_level import compare
-from small_transactions import with_unread_writes
+
+from tests.checkers.isolation.every_level import compare
+from tests.checkers.isolation.small_transactions import with_unread_writes
 
 HISTORIES = 150
 

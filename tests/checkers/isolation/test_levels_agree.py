@@ -3,12 +3,12 @@
 import re
 
 import pytest
-from small_transactions import lines_of, with_versions
 
 from splitbrain.checkers.isolation.check import DIRTY_READ_LEVELS, check_isolation
 from splitbrain.checkers.isolation.levels import LEVELS, implied, ruled_out
 from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.histories import build_history
+from tests.checkers.isolation.small_transactions import lines_of, with_versions
 
 KINDS = ("lists", "registers", "versions")
 

@@ -3,14 +3,14 @@
 import json
 
 import pytest
-from oracle import holds
-from small_transactions import lines_of
 
 from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.models import ListAppend
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
 from splitbrain.histories.history import OK
+from tests.checkers.isolation.oracle import holds
+from tests.checkers.isolation.small_transactions import lines_of
 
 HISTORIES = 1000
 

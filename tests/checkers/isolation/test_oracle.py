@@ -1,10 +1,10 @@
 """The oracle knows the anomalies of the textbooks, and which levels allow them."""
 
 import pytest
-from oracle import LEVELS, ORDERS, holds
-from small_transactions import lines_of
 
 from splitbrain.histories import build_history
+from tests.checkers.isolation.oracle import LEVELS, ORDERS, holds
+from tests.checkers.isolation.small_transactions import lines_of
 
 
 def at_once(*transactions):

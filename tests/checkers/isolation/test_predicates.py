@@ -6,7 +6,6 @@ from collections import Counter
 from pathlib import Path
 from random import Random
 
-import predicate_oracle as oracle
 import pytest
 
 import splitbrain
@@ -18,6 +17,7 @@ from splitbrain.checkers.models.predicates import ClosedPredicate
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
+from tests.checkers.oracles import predicate_oracle as oracle
 
 groups_of_rows = runpy.run_path(str(Path(__file__).parents[3] / "benchmarks/predicates.py"))["groups_of_rows"]
 BASES = ("read-uncommitted", "read-committed", "repeatable-read", "snapshot-isolation", "serializable")

@@ -1,12 +1,12 @@
 """Versions, and assumptions about single keys, order the values of a register where nothing else does."""
 
 import pytest
-from every_level import compare
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.models import ListAppend, ModelMismatch, RwRegister
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
+from tests.checkers.isolation.every_level import compare
 
 
 def in_turn(*transactions):

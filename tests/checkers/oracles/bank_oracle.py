@@ -2,7 +2,7 @@
 
 from itertools import product
 
-from clients import play, some_order
+from tests.checkers.oracles.clients import play, some_order
 
 MODELS = ("bank", "overdraft-bank")
 ACCOUNTS, OPENING = ("a", "b", 3), 3

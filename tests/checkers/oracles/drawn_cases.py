@@ -10,12 +10,6 @@ from copy import deepcopy
 from itertools import islice
 from random import Random
 
-import properties
-from many_histories import Histories
-from sequential_types import TYPES
-from small_transactions import lines_of
-from test_oracles import MODELS, ORACLES
-
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS
@@ -26,6 +20,11 @@ from splitbrain.checkers.verifier import verify, verify_notes
 from splitbrain.histories import HistoryError, build_history
 from splitbrain.plugins import registry
 from splitbrain.systems.promise import NodeNote, Run
+from tests.checkers.differential.many_histories import Histories
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.isolation.small_transactions import lines_of
+from tests.checkers.oracles import properties
+from tests.checkers.oracles.test_oracles import MODELS, ORACLES
 
 CONFIGURATIONS = 5_000
 """A limit on time would give other verdicts on another day."""

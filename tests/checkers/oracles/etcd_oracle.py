@@ -8,7 +8,7 @@ import operator
 from contextlib import suppress
 from itertools import count
 
-from clients import play, some_order
+from tests.checkers.oracles.clients import play, some_order
 
 MODELS = ("etcd",)
 OPTIONS = {"initial": {"revision": 1, "kvs": []}}

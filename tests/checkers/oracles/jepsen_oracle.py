@@ -3,7 +3,7 @@
 from datetime import datetime
 from itertools import combinations, count, permutations
 
-from clients import end, play
+from tests.checkers.oracles.clients import end, play
 
 MODELS = (
     *("g2", "sequential-writes", "dirty-reads", "comments", "strong-read"),

@@ -9,7 +9,7 @@ final rewind reads all that had committed before it.
 from fractions import Fraction
 from itertools import count, pairwise, permutations, product
 
-from clients import end, play, subsets
+from tests.checkers.oracles.clients import end, play, subsets
 
 MODELS = ("kafka",)
 LOGS = ("k", "k", 7)

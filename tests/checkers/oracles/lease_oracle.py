@@ -6,7 +6,7 @@ A grant is two requests, so its ttl may start before its key exists. Each key is
 
 from itertools import count
 
-from clients import SECOND, play, some_order
+from tests.checkers.oracles.clients import SECOND, play, some_order
 
 MODELS = ("lease",)
 UNDECIDED = ("granted twice",)

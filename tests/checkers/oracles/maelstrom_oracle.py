@@ -3,7 +3,7 @@
 from collections import Counter
 from itertools import count
 
-from clients import end, play, subsets
+from tests.checkers.oracles.clients import end, play, subsets
 
 SETS, SUMS = ("g-set", "broadcast"), ("g-counter", "pn-counter")
 QUEUES = ("total-queue", "drained-queue")

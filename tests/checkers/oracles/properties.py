@@ -8,7 +8,7 @@ import json
 from collections import Counter
 from itertools import count, permutations, product
 
-from clients import SECOND, end, play, some_order
+from tests.checkers.oracles.clients import SECOND, end, play, some_order
 
 EPOCH = 1000 * SECOND
 

@@ -4,9 +4,16 @@ import json
 from collections import Counter
 
 import pytest
-from drawn_cases import draw_cases, of_data_types, of_properties, of_transactions, of_workloads, verdicts
 
 from splitbrain.checkers.verifier.promises.check import rules
+from tests.checkers.oracles.drawn_cases import (
+    draw_cases,
+    of_data_types,
+    of_properties,
+    of_transactions,
+    of_workloads,
+    verdicts,
+)
 
 
 @pytest.mark.slow

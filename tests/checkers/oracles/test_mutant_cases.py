@@ -4,7 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
-from drawn_cases import verdicts
+
+from tests.checkers.oracles.drawn_cases import verdicts
 
 CASES = [json.loads(line) for line in Path(__file__).with_name("mutant_cases.jsonl").read_text().splitlines()]
 

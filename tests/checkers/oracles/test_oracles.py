@@ -17,10 +17,7 @@ from pathlib import Path
 from random import Random
 from unittest.mock import patch
 
-import properties
 import pytest
-from every_algorithm import algorithms_of
-from sequential_types import TYPES
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.fast import banks
@@ -31,10 +28,15 @@ from splitbrain.checkers.verifier.promises.check import rules
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
 from splitbrain.systems.promise import NodeNote, Run
+from tests.checkers.differential.every_algorithm import algorithms_of
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.oracles import properties
 
 FILES = sorted(Path(__file__).parent.glob("*_oracle.py"))
 ORACLES = {
-    model: oracle for oracle in (import_module(file.stem) for file in FILES) for model in oracle.MODELS
+    model: oracle
+    for oracle in (import_module(f"tests.checkers.oracles.{file.stem}") for file in FILES)
+    for model in oracle.MODELS
 }
 MODELS = {model.name: model for model in (*BUILT_IN, *WORKLOADS)}
 NAMED_BY_SYSTEMS = {"jobs": ("jobs",), "requests": ("exactly-once",), "timestamps": ("timestamps",)}

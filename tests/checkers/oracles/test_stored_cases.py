@@ -8,9 +8,6 @@ import json
 from pathlib import Path
 
 import pytest
-from sequential_types import TYPES
-from small_histories import calls_of, linearizable
-from test_oracles import MODELS, ORACLES
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability import dispatch
@@ -18,6 +15,9 @@ from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.fast import banks
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
 from splitbrain.histories import build_history
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import calls_of, linearizable
+from tests.checkers.oracles.test_oracles import MODELS, ORACLES
 
 CASES = [json.loads(line) for line in Path(__file__).with_name("hard_cases.jsonl").read_text().splitlines()]
 

@@ -7,7 +7,7 @@ changes of its keys from its start on. A delete of a missing key returns nothing
 
 from itertools import count
 
-from clients import end, play, some_order
+from tests.checkers.oracles.clients import end, play, some_order
 
 MODELS = ("watch",)
 UNDECIDED = ("belongs to no watch", "share revision", "unless a delete")

@@ -4,11 +4,11 @@ import random
 from itertools import combinations, product
 
 import pytest
-from sequential_types import TYPES
-from small_histories import calls_of, drawn, linearizable, lines_of
 
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import calls_of, drawn, linearizable, lines_of
 
 GROWING = [name for name, data_type in TYPES.items() if data_type.model in ("grow-set", "set-full")]
 

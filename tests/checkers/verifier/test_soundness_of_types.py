@@ -8,14 +8,14 @@ import random
 from itertools import product
 
 import pytest
-from sequential_types import TYPES
-from small_histories import calls_of, drawn, filled, linearizable, lines_of
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.checkers.verifier import verify
 from splitbrain.checkers.verifier.models.registers import MODELS as TWINS
 from splitbrain.histories import build_history
+from tests.checkers.differential.sequential_types import TYPES
+from tests.checkers.differential.small_histories import calls_of, drawn, filled, linearizable, lines_of
 
 MODELS = {model.name: model for model in BUILT_IN}
 FEW = 4

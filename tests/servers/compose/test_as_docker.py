@@ -13,8 +13,7 @@ from splitbrain.servers.compose.building import build_images
 from splitbrain.servers.compose.cache import image_of
 from splitbrain.servers.compose.keys import restart_policy
 from splitbrain.servers.compose.project import read_project
-
-from ..test_runs import plan, splitbrain
+from tests.servers.test_runs import plan, splitbrain
 
 DETAILS = """services:
   db:  # like PostgreSQL's image, it runs a private server during its set-up

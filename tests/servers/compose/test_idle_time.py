@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from ..test_runs import plan
-from .test_as_docker import verdict_of, write
+from tests.servers.compose.test_as_docker import verdict_of, write
+from tests.servers.test_runs import plan
 
 pytestmark = pytest.mark.cluster
 slow, nightly = pytest.mark.slow, pytest.mark.nightly

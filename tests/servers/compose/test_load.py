@@ -10,8 +10,7 @@ import splitbrain as api
 from splitbrain.errors import UsageError
 from splitbrain.spec.record import read_record
 from splitbrain.store.directory import RunDirectory
-
-from ..test_runs import splitbrain
+from tests.servers.test_runs import splitbrain
 
 EXAMPLE = Path(__file__).parents[3] / "docs/examples/compose"
 LOAD = "busybox wget -Y off -qO- 127.0.0.1:8000/price"

@@ -13,8 +13,7 @@ from splitbrain import generators as gen
 from splitbrain.errors import UsageError
 from splitbrain.servers.compose.project import read_project
 from splitbrain.servers.compose.workload import TestCommands
-
-from ..test_runs import plan, splitbrain
+from tests.servers.test_runs import plan, splitbrain
 
 
 @pytest.mark.cluster

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from ..test_runs import plan, splitbrain, variant
+from tests.servers.test_runs import plan, splitbrain, variant
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

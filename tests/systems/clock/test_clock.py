@@ -3,9 +3,9 @@
 import json
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.clock import Clocks
+from tests.systems.one_node import OneNode
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000

@@ -3,10 +3,10 @@
 from itertools import count
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.eventual_kv import EventualKv
+from tests.systems.one_node import OneNode
 
 clients = count(1)
 

@@ -3,11 +3,11 @@
 import json
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.bugs import AckBeforeSync, TornTailAsData, repair
 from splitbrain.systems.system import node_classes
+from tests.systems.one_node import OneNode
 
 
 def written(kv, *values):

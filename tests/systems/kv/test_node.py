@@ -5,9 +5,9 @@ import json
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from one_node import OneNode
 
 from splitbrain.systems.kv import KvSystem
+from tests.systems.one_node import OneNode
 
 
 def ask(kv, kind, msg_id, src="c1", key="x", **operands):

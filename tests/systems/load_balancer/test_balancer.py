@@ -3,9 +3,9 @@
 from collections import Counter
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.load_balancer import LoadBalancer
+from tests.systems.one_node import OneNode
 
 SERVERS = ("server1", "server2", "server3", "server4")
 

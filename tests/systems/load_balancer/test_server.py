@@ -1,8 +1,7 @@
 """A server: each request has its effect once."""
 
-from one_node import OneNode
-
 from splitbrain.systems.load_balancer import LoadBalancer
+from tests.systems.one_node import OneNode
 
 
 def asked(server, number, client="c1"):

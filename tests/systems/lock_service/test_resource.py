@@ -1,9 +1,9 @@
 """The guarded files: who comes with an old sequencer changes nothing (Burrows 2006, section 2.4)."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.lock_service import LockService
+from tests.systems.one_node import OneNode
 
 
 @pytest.fixture

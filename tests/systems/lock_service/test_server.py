@@ -1,11 +1,11 @@
 """A lock server: who may ask it, and which one answers."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.errors import NOT_SUPPORTED
 from splitbrain.systems.lock_service import LockService
 from splitbrain.systems.topology import Up
+from tests.systems.one_node import OneNode
 
 ONLY_WORKER2 = {"access": {"x": ["worker2"]}}
 

@@ -1,11 +1,11 @@
 """A worker: it touches a file only while it holds the lock, as far as its clock can tell."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.errors import TEMPORARILY_UNAVAILABLE
 from splitbrain.systems.lock_service import LockService
+from tests.systems.one_node import OneNode
 
 ENDED = {"type": "error", "code": 22, "text": "the session has ended"}
 CERTAIN = 2 / 3

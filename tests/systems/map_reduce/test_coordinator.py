@@ -6,10 +6,10 @@ Sections are those of Dean & Ghemawat 2004.
 from collections import Counter
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.errors import TEMPORARILY_UNAVAILABLE
 from splitbrain.systems.map_reduce import MapReduce
+from tests.systems.one_node import OneNode
 
 WORKERS = ("worker1", "worker2", "worker3")
 LINES = ["a b", "c d", "e f"]

@@ -4,9 +4,9 @@ Sections are those of Dean & Ghemawat 2004.
 """
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.map_reduce import MapReduce
+from tests.systems.one_node import OneNode
 
 
 def mapper(*bugs):

@@ -5,9 +5,9 @@ each slot.
 """
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.multipaxos import MultiPaxos
+from tests.systems.one_node import OneNode
 
 OTHERS = ["n2", "n3"]
 

@@ -1,9 +1,9 @@
 """An acceptor: what it promised and accepted, whatever comes after (Lamport, Paxos Made Simple, 2001)."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.paxos import Paxos
+from tests.systems.one_node import OneNode
 
 NOTHING = [[0, ""], None]
 

@@ -1,9 +1,9 @@
 """A proposer: which value it asks for, under which ballot (Lamport, Paxos Made Simple, 2001)."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.paxos import Paxos
+from tests.systems.one_node import OneNode
 
 NOTHING = [[0, ""], None]
 

@@ -1,9 +1,8 @@
 """The view service on Raft: a view holds when a majority has it, and of two decisions the first counts."""
 
-from one_node import OneNode
-
 from splitbrain.systems.primary_backup.on_raft import PrimaryBackupOnRaft, ReplicatedViews
 from splitbrain.systems.primary_backup.view_service import View, first_view
+from tests.systems.one_node import OneNode
 
 FIRST = first_view(("server1", "server2", "server3"))
 

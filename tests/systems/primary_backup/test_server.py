@@ -3,9 +3,9 @@
 import json
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.primary_backup import PrimaryBackup
+from tests.systems.one_node import OneNode
 
 
 def server(name="server1", *bugs):

@@ -1,9 +1,9 @@
 """The view service: who serves next, and from when on (Lamport, Malkhi & Zhou 2009)."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.primary_backup import PrimaryBackup
+from tests.systems.one_node import OneNode
 
 PATIENCE = PrimaryBackup.settings["patience"]
 

@@ -4,9 +4,9 @@ One replica is real; the test answers for all five, itself included.
 """
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.quorum_kv import QuorumKv
+from tests.systems.one_node import OneNode
 
 NOTHING = [[0, ""], None]
 

@@ -6,7 +6,6 @@ import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from raft_messages import append_entries, prevote
 
 from splitbrain.systems.contract import (
     SECOND,
@@ -22,6 +21,7 @@ from splitbrain.systems.contract import (
 )
 from splitbrain.systems.raft.node import RaftNode
 from splitbrain.systems.topology import Role, members_of
+from tests.systems.raft.raft_messages import append_entries, prevote
 
 if TYPE_CHECKING:
     from collections.abc import Callable

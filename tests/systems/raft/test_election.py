@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Persist, Persisted, SetTimer, TimerFired
+from tests.systems.raft import raft_messages as messages
 
 
 def test_a_server_starts_as_a_follower_that_knows_no_leader(solo):

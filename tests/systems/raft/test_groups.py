@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from one_node import OneNode
-
 from splitbrain.systems import Node, Role, System
 from splitbrain.systems.contract import Received
 from splitbrain.systems.raft.node import RaftNode
+from tests.systems.one_node import OneNode
 
 
 class Doors:

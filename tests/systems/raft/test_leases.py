@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Reply, TimerFired
+from tests.systems.raft import raft_messages as messages
 
 ELECTION = 400_000_000
 """The minimum election timeout, in nanoseconds."""

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Reply, TimerFired
 from splitbrain.systems.raft.log import configuration_command
+from tests.systems.raft import raft_messages as messages
 
 
 def replies(effects):

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Persist, SetTimer
+from tests.systems.raft import raft_messages as messages
 
 LATELY = 399_000_000
 """Just less than the minimum election timeout, in nanoseconds."""

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Note, Persist, Reply, Send, SetTimer, TimerFired
+from tests.systems.raft import raft_messages as messages
 
 
 def terms(log):

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 
 import pytest
-import raft_messages as messages
 
 from splitbrain.systems.contract import Persist, Replace, TimerFired
 from splitbrain.systems.raft.snapshots import Snapshot, from_text
+from tests.systems.raft import raft_messages as messages
 
 
 def terms(log):

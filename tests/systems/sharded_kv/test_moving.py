@@ -5,12 +5,11 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from one_node import OneNode
-
 from splitbrain.systems.contract import Received
 from splitbrain.systems.sharded_kv import ShardedKv
 from splitbrain.systems.sharded_kv.placement import SHARDS, shard_of
 from splitbrain.systems.sharded_kv.shards import Shards
+from tests.systems.one_node import OneNode
 
 
 class LedGroup(OneNode):

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.contract import Received
 from splitbrain.systems.sharded_kv import ShardedKv
 from splitbrain.systems.sharded_kv.shard_map import ShardMap
+from tests.systems.one_node import OneNode
 
 
 def shard_map():

@@ -3,9 +3,9 @@
 import json
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from tests.systems.one_node import OneNode
 
 TRANSFER = [["add", "a0", -5], ["add", "a1", 5]]
 

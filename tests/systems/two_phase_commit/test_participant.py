@@ -1,9 +1,9 @@
 """A participant: what a yes promises, and what it waits for."""
 
 import pytest
-from one_node import OneNode
 
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from tests.systems.one_node import OneNode
 
 PREPARE = {"txn": "t", "key": 7, "actions": [[0, "add", "a1", 5], [1, "r", "a1", None]]}
 

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.made_up_stores import history_of
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
@@ -15,9 +16,6 @@ from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
 
 BENCHMARKS = Path(__file__).parents[4] / "benchmarks"
-with pytest.MonkeyPatch.context() as patch:
-    patch.syspath_prepend(BENCHMARKS)
-    from made_up_stores import history_of
 
 Texts = runpy.run_path(str(BENCHMARKS / "own_model.py"))["Texts"]
 MODELS = {model.name: model for model in BUILT_IN}

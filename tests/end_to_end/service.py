@@ -1,0 +1,126 @@
+"""Runs a job that `splitbrain ci` wrote, as far as GitHub or GitLab would differ from one shell script.
+
+Each job gets a fresh checkout in a new place, and an empty home. All that it has of earlier jobs is the
+cache.
+"""
+
+import shutil
+from dataclasses import dataclass, field
+from pathlib import Path
+from string import Template
+
+import yaml
+
+from tests.end_to_end.desk import Desk
+
+GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
+IN_PYTHON = {"&&": "and", "||": "or", "!cancelled()": "true", "always()": "true", "github.": ""}
+
+
+@dataclass
+class Job:
+    is_green: bool
+    log: str
+    artifact: Path
+
+
+@dataclass
+class Service:
+    """A repository, and the jobs that were run on it."""
+
+    folder: Path
+    jobs: int = 0
+    caches: dict = field(default_factory=dict)
+
+    def __post_init__(self):
+        self.repository = Desk(self.folder / "repository", self.folder / "home")
+
+    def commit(self):
+        done = self.repository.shell(f"git init -q; {GIT} add -A; {GIT} commit -q --allow-empty -m change")
+        assert done.returncode == 0, done.stdout
+        return self.repository.shell("git rev-parse --short=12 HEAD").stdout.strip()
+
+    def run(self, event):
+        """Run the repository's one job, for a `push` or on its `schedule`."""
+        self.jobs += 1
+        place = self.folder / f"job-{self.jobs}"
+        desk = Desk(place / "checkout", place / "home")
+        assert desk.shell(f"git clone -q --depth 1 file://{self.repository.folder} .").returncode == 0
+        (file,) = (*desk.folder.glob(".github/workflows/*.yml"), *desk.folder.glob(".gitlab-ci.yml"))
+        carry_out = self._gitlab if file.name == ".gitlab-ci.yml" else self._github
+        is_green, log, kept = carry_out(desk, yaml.safe_load(file.read_text()), event)
+        for name in kept:
+            assert (desk.folder / name).exists(), log
+            _copy(desk.folder / name, place / "kept" / name)
+        # GitHub's zip file has copies in place of links, and no permissions.
+        shutil.unpack_archive(shutil.make_archive(place / "kept", "zip", place / "kept"), place / "artifact")
+        shutil.rmtree(desk.folder)
+        return Job(is_green, log, place / "artifact")
+
+    def _github(self, desk, workflow, event):
+        (job,) = workflow["jobs"].values()
+        is_green, log, kept = True, "", []
+        variables = {name: self._evaluate(value, event) for name, value in job.get("env", {}).items()}
+        (added := desk.folder.with_name("variables")).touch()
+        for step in job["steps"]:
+            condition, given = step.get("if", "true"), step.get("with", {})
+            if not (is_green or "cancelled()" in condition or "always()" in condition) or not self._value(
+                condition.strip("${} "), event
+            ):
+                continue
+            action = step.get("uses", "").partition("@")[0]
+            if action == "actions/cache/restore":
+                self._restore(given["restore-keys"], desk.folder / given["path"])
+            elif action == "actions/cache/save":
+                key = self._evaluate(given["key"], event)
+                assert key not in self.caches, "GitHub replaces no entry"
+                self._save(key, desk.folder / given["path"])
+            elif action == "actions/upload-artifact":
+                kept = given["path"].split()
+            elif "run" in step and step["name"] != "Install":
+                variables |= dict(line.split("=", 1) for line in added.read_text().splitlines())
+                done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables)
+                is_green, log = is_green and not done.returncode, log + done.stdout
+        return is_green, log, kept
+
+    def _evaluate(self, text, event):
+        before, *rest = text.split("${{")
+        parts = (part.split("}}") for part in rest)
+        return before + "".join(f"{self._value(expression, event)}{after}" for expression, after in parts)
+
+    def _value(self, expression, event):
+        for theirs, ours in IN_PYTHON.items():
+            expression = expression.replace(theirs, ours)
+        names = {"event_name": event, "run_id": 9000 + self.jobs, "run_number": self.jobs, "run_attempt": 1}
+        return eval(expression.strip(), {"format": str.format, "true": True, **names})
+
+    def _gitlab(self, desk, jobs, event):
+        (job,) = jobs.values()
+        began = desk.shell("date -u +%FT%TZ").stdout.strip()
+        given = {"CI_PIPELINE_SOURCE": event, "CI_PIPELINE_IID": self.jobs, "CI_JOB_STARTED_AT": began}
+        rule = next(rule for rule in job["rules"] if eval(rule["if"].replace("$", ""), dict(given)))
+        own = job.get("variables", {}) | rule.get("variables", {})
+        variables = {name: Template(value).substitute(given) for name, value in own.items()}
+        cache = job["cache"]
+        key, policy = (
+            Template(cache.get(name, "")).substitute(given | variables) for name in ("key", "policy")
+        )
+        (path,) = cache["paths"]
+        self._restore(key, desk.folder / path)
+        done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **variables)
+        if policy != "pull" and (cache["when"] == "always" or not done.returncode):
+            self._save(key, desk.folder / path)
+        artifacts = job["artifacts"]
+        return not done.returncode, done.stdout, [*artifacts["paths"], artifacts["reports"]["junit"]]
+
+    def _restore(self, prefix, path):
+        if found := [folder for key, folder in self.caches.items() if key.startswith(prefix)]:
+            shutil.copytree(found[-1], path, symlinks=True)
+
+    def _save(self, key, path):
+        self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}", symlinks=True)
+
+
+def _copy(source, target):
+    target.parent.mkdir(parents=True, exist_ok=True)
+    (shutil.copytree if source.is_dir() else shutil.copy)(source, target)

@@ -1,0 +1,110 @@
+"""The cases by which a search of processes packs much into little time: dense ones, and weather."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from msgspec import structs
+
+from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.dense import DenseCases, has_dense_cases
+from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.search import Progress
+from splitbrain.search.real.space import open_space
+from tests.servers.test_runs import TOY, splitbrain
+
+
+@pytest.fixture(scope="module")
+def paxos():
+    return open_space(RunOptions("paxos", on="local"))
+
+
+@pytest.fixture(scope="module")
+def dense(paxos):
+    cases = DenseCases(paxos)
+    return [cases.case(seed, 60) for seed in range(40)]
+
+
+def test_only_nodes_that_report_their_effects_get_dense_cases(paxos):
+    assert has_dense_cases(paxos)
+    assert not has_dense_cases(open_space(RunOptions(f"{TOY}:Toy", on="local")))
+
+
+@pytest.mark.slow
+def test_every_dense_case_can_be_run_on_processes(paxos, dense):
+    for case in dense:
+        spec = prepare(replace(case.options(paxos), faults=())).spec
+        assert prepare_again(structs.replace(spec, plan=case.plan(paxos))).spec.on == "local"
+
+
+def test_dense_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
+    faults = [fault for case in dense for fault in case.plan(paxos).faults]
+    assert {each.fault for each in faults if each.when} >= {"kill", "power-cut", "partition"}
+    assert max(each.parameters.get("lateness", 0) for each in faults) > 1
+
+
+@pytest.mark.slow
+def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixed():
+    def keys(*fixed):
+        space = open_space(RunOptions("kv", on="local", workload_options=fixed))
+        cases = DenseCases(space)
+        options = (replace(cases.case(seed, 60).options(space), faults=()) for seed in range(10))
+        return {prepare(each).spec.workload_options.get("keys") for each in options}
+
+    assert len(keys()) > 1
+    assert keys("keys=7") == {7}
+
+
+def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
+    source = RandomCases(paxos, 0, Progress())
+    plans = [source.next_case(60, may_be_heavy=False).plan(paxos) for _ in range(16)]
+    assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys() - {"blackout"}
+    assert "blackout" in plans[0].fault_names
+
+
+def test_episodes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
+    for asked, expected in ((None, 30.0), (200.0, 200.0)):
+        space = open_space(RunOptions("raft", on="local", rate=asked))
+        first = RandomCases(space, 0, Progress()).next_case(60.0, may_be_heavy=True)
+        assert (first.is_dense, first.options(space).rate) == (False, expected)
+
+
+def test_no_dense_case_depends_on_triggers_alone(paxos, dense):
+    assert all(any(fault.when is None for fault in case.plan(paxos).faults) for case in dense)
+
+
+def test_only_a_calm_case_has_to_serve(paxos, dense):
+    calm = [case for case in dense if not case.plan(paxos).safety_only]
+    assert len(calm) == len(dense) // 4
+    assert all(case.options(paxos).rate <= 30 and not case.settings for case in calm)
+
+
+def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
+    correct, broken = (
+        DenseCases(open_space(RunOptions("kv", on="local", bugs=bugs))) for bugs in ((), ("ack-before-sync",))
+    )
+    assert all(correct.case(seed, 60).episodes == broken.case(seed, 60).episodes for seed in range(10))
+
+
+def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_faults():
+    space = open_space(RunOptions("etcd"))
+    source = RandomCases(space, 0, Progress())
+    cases = [source.next_case(60, may_be_heavy=False) for _ in range(20)]
+    weather = [case.episodes[0].faults for case in cases[1::5]]
+    assert [faults[0].fault for faults in weather] == ["lossy", "slow", "lossy", "slow-disk"]
+    for first, *others in weather:
+        assert (first.target, first.lasts > 10) == ("all", True)
+        assert others
+        assert all(first.instant < each.instant < first.instant + first.lasts for each in others)
+
+
+def test_weather_is_not_added_to_faults_that_the_user_named():
+    assert not open_space(RunOptions("etcd", faults=("partition",))).weather
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_search_of_processes_finds_a_bug_that_needs_a_crash_at_the_right_moment(tmp_path):
+    options = ("--on=local", "--runs=20", "--jobs=3", "--shrink=0", "--json")
+    ended = splitbrain("explore", "kv", "--bug=ack-before-sync", *options, folder=tmp_path)
+    assert json.loads(ended.stdout)["valid"] is False, ended.stderr
