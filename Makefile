@@ -6,7 +6,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 # What is never imported need not be compiled to bytecode.
-PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
+PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --constraint constraints.txt
 FILES := $(shell find harness checkers systems histories -type f -not -path '*/__pycache__/*' -not -name '*.so' | sort)
 # The files that compiled kernels are made of. What was compiled once is kept, so only a changed kernel costs time.
 KERNELS := $(shell grep -lE '^@(kernel|part)$$' $(FILES)) histories/history.py setup.py $(wildcard kernel_build/*.p*)
@@ -28,7 +28,7 @@ COMMIT ?= $(shell git rev-parse --short=7 HEAD)
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release docs site clean help
+.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release constraints docs site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
@@ -44,6 +44,7 @@ help:
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
 	@echo "make rates    how often and how soon, twenty tries each: for a night"
+	@echo "make constraints  pin the newest versions of all dependencies in constraints.txt"
 	@echo "make release REV=COMMIT  record a release in tests/releases, which later versions are held to"
 
 $(VENV)/bin/python:
@@ -55,16 +56,16 @@ $(VENV)/bin/python:
 $(VENV)/files: always | $(VENV)/bin/python
 	@echo '$(FILES)' | cmp -s - $@ || echo '$(FILES)' > $@
 
-# The pip that comes with Python 3.11 takes twice as long to choose versions.
-$(VENV)/pip: | $(VENV)/bin/python
-	@$(PIP) 'pip>=25.2'
+# The pip that comes with Python 3.11 can't pin the tools that build a package.
+$(VENV)/pip: constraints.txt | $(VENV)/bin/python
+	@$(PIP) pip
 	@touch $@
 
-$(VENV)/linked: $(VENV)/files pyproject.toml $(KERNELS) | $(VENV)/pip
+$(VENV)/linked: $(VENV)/files pyproject.toml constraints.txt $(KERNELS) | $(VENV)/pip
 	@echo "Installing splitbrain into $(VENV), and compiling the inner loops of its checker and its simulator."
 	@test -d $(SPLITBRAIN_BUILD_CACHE) || echo "The first time, this takes a few minutes and prints nothing. Later it compiles only what has changed."
 	@rm -rf build
-	@PYTHONWARNINGS='ignore:Editable installation' $(PIP) --config-settings editable_mode=strict --editable .
+	@PYTHONWARNINGS='ignore:Editable installation' $(PIP) --build-constraint constraints.txt --config-settings editable_mode=strict --editable .
 	@touch $@
 
 # The package is there, so pip adds only what these extras name. Tests load every adapter.
@@ -115,7 +116,7 @@ lint: $(VENV)/installed
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy -p splitbrain
-	$(BIN)/lint-imports
+	$(BIN)/lint-imports --config layers.toml
 
 bench: $(VENV)/installed
 	$(BIN)/python benchmarks/compare.py
@@ -128,6 +129,12 @@ rates: $(VENV)/installed
 
 release: $(VENV)/bin/python
 	$(BIN)/python -m tests.releases.add $(REV)
+
+# One file serves each Python from 3.11 on: where they need different versions, a line has a marker.
+constraints: $(VENV)/bin/python
+	$(BIN)/python -m pip install --quiet uv
+	echo 'pip>=25.3' | $(BIN)/uv pip compile pyproject.toml - --all-extras --universal --python-version 3.11 --upgrade \
+		--quiet --no-annotate --custom-compile-command 'make constraints' --output-file constraints.txt
 
 docs: $(VENV)/installed
 	$(BIN)/python -m docs.update $(PAGES)

@@ -1,10 +1,10 @@
-"""Adds the compiled kernels and modules to the package that pyproject.toml describes."""
+"""Finds the packages of the project that pyproject.toml describes, and adds its compiled modules."""
 
 import sys
 import tomllib
 from pathlib import Path
 
-from setuptools import setup
+from setuptools import find_packages, setup
 
 ROOT = Path(__file__).parent
 sys.path.insert(0, str(ROOT))
@@ -13,5 +13,6 @@ from kernel_build.command import BuildKernels, extensions, whole_modules  # noqa
 
 names = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["package-dir"]
 folders = {package: ROOT / folder for package, folder in names.items()}
+subpackages = [f"{package}.{name}" for package, folder in folders.items() for name in find_packages(folder)]
 compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]
-setup(ext_modules=compiled, cmdclass={"build_ext": BuildKernels})
+setup(packages=[*folders, *subpackages], ext_modules=compiled, cmdclass={"build_ext": BuildKernels})

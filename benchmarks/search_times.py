@@ -84,8 +84,8 @@ def measure(python: str, order: dict[str, Any]) -> tuple[float, str]:
 
 def subjects(asked: argparse.Namespace) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield the name of each bug or mutant, and what is searched for it."""
-    from splitbrain.campaign.matrix.targets import targets  # noqa: PLC0415  not in a release
-    from splitbrain.plugins import registry  # noqa: PLC0415  as above
+    from splitbrain.campaign.matrix.targets import targets
+    from splitbrain.plugins import registry
 
     for system in asked.mutants:
         for number in range(asked.sample):

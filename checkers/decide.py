@@ -95,12 +95,12 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     usual = nil_reads == "exact" and method == "auto"
     plain = usual and (initial is UNSET or not initial)
     if weaker and model.name in SETS and level != SESSIONS and plain and not options.get("initials"):
-        from .isolation.set_reads import check_set  # noqa: PLC0415  hardly ever asked for
+        from .isolation.set_reads import check_set
 
         return check_set(history, model, level, budget)
     is_causal_bank = level == CAUSAL and model.name in BANKS
     if level in OF_REGISTERS and not model.dependencies and usual and not is_causal_bank:
-        from .isolation.single_operations import check_operations  # noqa: PLC0415  as above
+        from .isolation.single_operations import check_operations
 
         start = model.initial if initial is UNSET else initial
         return check_operations(
@@ -113,7 +113,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
             options.get("failed_cas", "ignored"),
         )
     if weaker and model.name in BANKS and method == "auto":
-        from .isolation.bank import check_bank  # noqa: PLC0415  as above
+        from .isolation.bank import check_bank
 
         return check_bank(history, model, level, initial, budget)
     if level == SESSIONS or (weaker and not model.dependencies):
@@ -121,7 +121,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     remark = advice = ""
     tested = OK in history.status  # where nothing completed, the search says that nothing was tested
     if model.dependencies and tested and (plain or (usual and isinstance(model, MultiRegister))):
-        from .isolation.check import KNOWN, OVERRULED, SOLVER_MISSING, check_isolation  # noqa: PLC0415  only for transactions
+        from .isolation.check import KNOWN, OVERRULED, SOLVER_MISSING, check_isolation
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
@@ -174,7 +174,7 @@ def _level(history: History, model: Model, asked: str | None) -> str:
 def _check_workload(
     history: History, model: WorkloadModel, budget: Budget, keyed: object, *, is_usual: bool
 ) -> CheckResult:
-    from .workloads.check import check_workload  # noqa: PLC0415  most histories are of other models
+    from .workloads.check import check_workload
 
     if not is_usual:
         raise ModelMismatch(
@@ -187,7 +187,7 @@ def _check_workload(
 def _check_predicates(
     history: History, model: Model, level: str, budget: Budget, keyed: object, *, is_usual: bool
 ) -> CheckResult:
-    from .isolation.predicates.check import check_predicates  # noqa: PLC0415  as above
+    from .isolation.predicates.check import check_predicates
 
     level = {LINEARIZABLE: STRICT, SEQUENTIAL: SEQUENTIAL_TRANSACTIONS}.get(level, level)
     if level == SESSIONS:

@@ -79,7 +79,7 @@ def show(value: Any) -> str:
     """
     if type(value) is int and value.bit_length() < MAX_SHOWN_CHARS:
         return str(value)
-    from splitbrain.histories.errors import printable  # noqa: PLC0415  histories import orjson: rendering needn't
+    from splitbrain.histories.errors import printable
 
     try:
         text = json.dumps(value, ensure_ascii=False, default=str)

@@ -61,7 +61,7 @@ def run(
     name = system if isinstance(system, str) else _reference(system)
     asked = run_options(name, options, others=("store", "fail_fast", "install"))
     if install:
-        from .backends.hosts.packages import installation_allowed  # noqa: PLC0415  only SSH hosts need it
+        from .backends.hosts.packages import installation_allowed
 
         if not asked.hosts:
             raise UsageError("`install` is for SSH hosts; name them in `hosts`.")

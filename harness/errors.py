@@ -33,7 +33,7 @@ NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 def meant(name: str, known: Collection[str]) -> str:
     """Return " (did you mean raft?)" if a name is nearly a known one."""
-    from difflib import get_close_matches  # noqa: PLC0415  only mistakes need it
+    from difflib import get_close_matches
 
     near = get_close_matches(name, known, 1)
     return f" (did you mean {near[0]}?)" if near else ""

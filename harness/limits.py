@@ -84,7 +84,7 @@ def resident_megabytes() -> float:
 
 def _peak_megabytes() -> float:
     try:
-        import resource  # noqa: PLC0415  only Unix has it
+        import resource
     except ImportError:
         return 0.0  # so no limit on memory applies
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss

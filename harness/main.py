@@ -38,10 +38,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         gc.set_threshold(GC_THRESHOLD)
     elif arguments is None:
         if any("://" in word for word in words):
-            from . import parts  # noqa: PLC0415  few commands have a URL
+            from . import parts
 
             parts.hide_passwords()
-        from .support.hash_seed import allow_restart  # noqa: PLC0415  a check simulates nothing
+        from .support.hash_seed import allow_restart
 
         allow_restart()
     with filtered_output():
@@ -57,7 +57,7 @@ def _tell_of_leftovers() -> None:
     """Say what a run against a running system has left when it was killed. That may be a fault."""
     with contextlib.suppress(OSError, RuntimeError, ImportError):
         if any(undo_folder().iterdir()):
-            from . import parts  # noqa: PLC0415  there are seldom any
+            from . import parts
 
             for notice in parts.notices():
                 print(f"splitbrain: {notice}", file=sys.stderr)  # noqa: T201  before any command
@@ -80,7 +80,7 @@ def _main(words: Sequence[str]) -> int:
         _discard_output()
         sentence, code = f"Operating system error: {error}.", HARNESS
     except Exception:  # noqa: BLE001  a bug of ours must not pass for a verdict, whatever it is
-        import traceback  # noqa: PLC0415  only when all is lost
+        import traceback
 
         traceback.print_exc()
         sentence, code = "Internal error in splitbrain; see the traceback above.", HARNESS
@@ -91,13 +91,13 @@ def _main(words: Sequence[str]) -> int:
 
 def _run(words: Sequence[str]) -> tuple[str, int]:
     """Run a command; return its error message, empty on success, and its exit code."""
-    import click  # noqa: PLC0415  an interrupt or a broken install during imports is mapped too
+    import click
 
-    from .cli import command  # noqa: PLC0415  as above
-    from .compat.flags import current_words  # noqa: PLC0415  as above
-    from .compat.forwarding import warnings_shown  # noqa: PLC0415  as above
-    from .errors import HarnessError, UndecidedError, UsageError  # noqa: PLC0415  as above
-    from .plugins.allowed_code import guard  # noqa: PLC0415  as above
+    from .cli import command
+    from .compat.flags import current_words
+    from .compat.forwarding import warnings_shown
+    from .errors import HarnessError, UndecidedError, UsageError
+    from .plugins.allowed_code import guard
 
     try:
         with guard(words), warnings_shown():
@@ -120,7 +120,7 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
     except (UsageError, UndecidedError, HarnessError) as error:
         return str(error), error.exit_code
     except Exception as error:
-        from splitbrain.histories import HistoryError  # noqa: PLC0415  many commands read no history
+        from splitbrain.histories import HistoryError
 
         if not isinstance(error, HistoryError):
             raise
@@ -163,9 +163,9 @@ def _print_error(sentence: str, code: int, fields: dict[str, Any], *, json_outpu
     with contextlib.suppress(OSError, ValueError):
         print(f"splitbrain: {sentence}", file=sys.stderr)  # noqa: T201  the one place that ends a command
     if json_output:
-        import json  # noqa: PLC0415  not needed otherwise
+        import json
 
-        from .verdict import failed  # noqa: PLC0415  as above
+        from .verdict import failed
 
         with contextlib.suppress(OSError, ValueError):
             print(json.dumps(failed(sentence, code).to_json() | fields), flush=True)  # noqa: T201  as above

@@ -2,7 +2,7 @@
 
 The core imports none of them, so it can be read without them, and a run loads only the parts that it needs.
 It asks whether a run needs a part, and only then calls `parts.NAME`, which is imported on first use.
-The parts import the core freely. A lint contract in `pyproject.toml` holds this.
+The parts import the core freely. A lint contract in `layers.toml` holds this.
 """
 
 from pkgutil import resolve_name

@@ -91,7 +91,7 @@ def _settle_spelling(draft: Draft) -> list[str]:
 def _adapt_to_models(draft: Draft, functions: Collection[str]) -> list[str]:
     notes = []
     if _is_of_etcd(draft):
-        from .etcd_json import read_etcd  # noqa: PLC0415 - only for such files
+        from .etcd_json import read_etcd
 
         notes.append(read_etcd(draft))
     if "append" in draft.functions and "cas" in functions:

@@ -166,7 +166,7 @@ class _Gathered:
             self._is_unordered = True
             rest = translate_etcd(source, rest, self.notes)
         elif is_foreign or self.names or not is_ours(first.fields) or names_process(first.fields):
-            from .dialects.records import LogRecord  # noqa: PLC0415 - only for such files
+            from .dialects.records import LogRecord
 
             for line, entry in rest:
                 self.records.append(
@@ -177,8 +177,8 @@ class _Gathered:
             self.builder.add(line, entry)
 
     def log(self, keyed: Keyed, data_types: Collection[Collection[str]]) -> Log:
-        from .dialects.log import Log  # noqa: PLC0415 - as above
-        from .dialects.records import Table  # noqa: PLC0415 - as above
+        from .dialects.log import Log
+        from .dialects.records import Table
 
         return Log(
             self.source,
@@ -224,7 +224,7 @@ def _gathered(
 
 def log_of(history: History, names: Names, data_types: Collection[Collection[str]]) -> Log:
     """Return the log that a history was read from. That of a native file is made from the history."""
-    from .dialects.log import Log, table_of  # noqa: PLC0415 - as above
+    from .dialects.log import Log, table_of
 
     if history.log is not None:
         return history.log
@@ -243,7 +243,7 @@ def _completed(history: History, names: Names, data_types: Collection[Collection
         history = _lazy("times:in_nanoseconds")(history)
     if not history.unread:
         return history
-    from .dialects.further_fields import may_mean_something  # noqa: PLC0415 - as above
+    from .dialects.further_fields import may_mean_something
 
     if not may_mean_something(history):
         return history
@@ -265,7 +265,7 @@ def _lazy(reference: str) -> Callable[..., Any]:
 
 
 def _by_time(history: History) -> History:
-    from .time_order import by_time  # noqa: PLC0415 - most files are in order
+    from .time_order import by_time
 
     return by_time(history)
 
@@ -282,7 +282,7 @@ def _scanned(
     """Read a file with the compiled scanner, if it can. A pipe can't be read again, so it is not tried."""
     if not os.path.isfile(file) or file.stat().st_size < SCANNER_MIN_BYTES:  # noqa: PTH113 - it raises nothing
         return None
-    from .readers.scanner import scan_file  # noqa: PLC0415 - small files don't need it
+    from .readers.scanner import scan_file
 
     try:
         with Source(file, max_memory_mb) as source:
@@ -297,7 +297,7 @@ def _scanned(
         return None
     history = None
     if keyed != "yes" and TRANSACTION in scanned.draft.functions:
-        from .readers.transactions import as_transactions  # noqa: PLC0415 - as above
+        from .readers.transactions import as_transactions
 
         history = as_transactions(scanned, name)
     if history is None:
@@ -313,7 +313,7 @@ def _with_tested(history: History, file: Path) -> History:
     if history.format in ("polysi", "dbcop"):
         claim = WITHOUT_CLOCK
     elif file.name.startswith("history.") and history.tested is None:
-        from .jepsen_store import tested  # noqa: PLC0415 - only a file of this name may lie in a store
+        from .jepsen_store import tested
 
         claim = tested(file, history.functions)
     return history if claim is None else replace(history, tested=claim, notes=(*history.notes, claim.remark))

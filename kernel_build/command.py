@@ -117,7 +117,7 @@ def _tell(message: str) -> None:
 
 def _run_cython(folder: Path, arguments: Sequence[str]) -> Path:
     """Run Cython's command in this worker process, and return the C file."""
-    from Cython.Compiler.Main import setuptools_main  # noqa: PLC0415 - not needed for metadata
+    from Cython.Compiler.Main import setuptools_main
 
     # Cython remembers files by their paths, and the relative ones recur in each folder.
     source = folder / arguments[-1]

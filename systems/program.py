@@ -43,7 +43,7 @@ SIMULATION_VARIATIONS = {"preemption": (0.03, 0.1, 0.3)}
 
 def spawn(command: Sequence[str], folder: Path, **options: Any) -> subprocess.Popen[bytes]:
     """Start a program in its data folder, with pipes as standard input and output. Raises OSError."""
-    import subprocess  # noqa: PLC0415  every node imports this module, and most have no program
+    import subprocess
 
     return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=folder, **options)  # noqa: S603  the user's own
 
@@ -60,8 +60,8 @@ class Program(BaseNode):
         Raises:
             OSError: it can't be started.
         """
-        from queue import SimpleQueue  # noqa: PLC0415  as in `spawn`
-        from threading import Thread  # noqa: PLC0415  as in `spawn`
+        from queue import SimpleQueue
+        from threading import Thread
 
         self._process = spawn([uploaded(word) for word in self.command], folder)
         assert self._process.stdout is not None

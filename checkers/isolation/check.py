@@ -103,7 +103,7 @@ def check_isolation(
         verdict = CheckResult(consistency, "unknown", METHOD, reason + known)
     is_real: Valid = False
     if verdict.violations and inference is not None:
-        from .second_opinion import opinion  # noqa: PLC0415  a valid history needs no verifier
+        from .second_opinion import opinion
 
         is_real = opinion(inference, model, consistency, assume, verdict.violations[0], budget)
         # One of the two is wrong, and only a search could say which.

@@ -126,7 +126,7 @@ class Choices(Generic[Reason]):
 
     def _solve(self) -> Collection[Pair]:
         try:
-            from pysat.solvers import Solver  # noqa: PLC0415  an extra
+            from pysat.solvers import Solver
         except ImportError:
             return self._backtrack(iter(range(MAX_GUESSES)))
         numbers: dict[Pair, int] = {}

@@ -87,7 +87,7 @@ def level_named(name: str) -> str:
         raise LevelError(
             f"The level {name} is not supported; the nearest supported level is {NEAREST[level]}."
         )
-    from difflib import get_close_matches  # noqa: PLC0415  only mistakes need it
+    from difflib import get_close_matches
 
     near = get_close_matches(level, DECIDED, 1)
     meant = f" (did you mean {near[0]}?)" if near else ""

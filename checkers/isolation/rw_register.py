@@ -76,7 +76,7 @@ class RwRegisters:
         Raises:
             NoOrderError: the search was led to some transactions that have no order.
         """
-        from .serial_search import search  # noqa: PLC0415  the first guess is often right
+        from .serial_search import search
 
         guessed, is_strong = plain(self._guessed), levels.is_strong(level)
         for timing in () if is_strong else ("everything", "writes"):

@@ -471,7 +471,7 @@ class KindTable:
 
 
 def _fits(history: History, budget: Budget | None) -> str:
-    from ..models.guess import fitting  # noqa: PLC0415 - only for this message
+    from ..models.guess import fitting
 
     try:
         fits = fitting(history, budget)

@@ -131,7 +131,7 @@ def check_linearizable(
         try:
             examined = _examine(question, budget, method, initials)
         except BudgetExceeded as exceeded:
-            from .reasons import undecided  # noqa: PLC0415 - most histories are decided
+            from .reasons import undecided
 
             why = f"{exceeded} was reached while its values were compared"
             return undecided(history, why, method, clock() - start)
@@ -189,7 +189,7 @@ def _examine(
         batch = columns.keys[first : first + KEYS_PER_BATCH]
         orders = {}
         if by_zones and len(batch) == KEYS_PER_BATCH and not budget.ended:
-            from .fast import short_keys  # noqa: PLC0415 - most histories have few keys
+            from .fast import short_keys
 
             values = [openings.of(calls, columns.kinds)[0].initial for calls in batch]
             orders = short_keys.orders(batch, values, columns.kinds)
@@ -271,7 +271,7 @@ def _conclude(
             reason=_valid_reason(columns.completed, len(orders)),
             certificate={"kind": "linearizations", **options, "keys": orders},
         )
-    from .reasons import unknown_reason  # noqa: PLC0415 - most histories are decided
+    from .reasons import unknown_reason
 
     return replace(result, reason=unknown_reason(history, columns, outcomes, keyed=keyed))
 
@@ -292,8 +292,8 @@ def _earliest_first(
     refuted: Sequence[KeyOutcome], examined: _Examined, model: Model, budget: Budget
 ) -> list[KeyOutcome]:
     """Return each key with its first violation, in the order in which these showed."""
-    from .explain.earliest import earlier_refutation, end_of  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.second_opinion import GENERAL  # noqa: PLC0415 - as above
+    from .explain.earliest import earlier_refutation, end_of
+    from .explain.second_opinion import GENERAL
 
     def shown_at(key: KeyOutcome) -> int:
         assert isinstance(key.outcome, Refutation)
@@ -316,10 +316,10 @@ def _witness(
     question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
     """Return a small witness of a refuted key, and whether a general search confirms it."""
-    from .certificates import of_witness  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.minimize import MAX_VISITED_CALLS, Reduction  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.second_opinion import GENERAL, is_confirmed, is_verified  # noqa: PLC0415 - as above
-    from .large_histories import short_witness  # noqa: PLC0415 - as above
+    from .certificates import of_witness
+    from .explain.minimize import MAX_VISITED_CALLS, Reduction
+    from .explain.second_opinion import GENERAL, is_confirmed, is_verified
+    from .large_histories import short_witness
 
     model, view = question.model, key.view
     # Only the first witness becomes the certificate and the headline, so the others get a tenth of the work.
@@ -360,8 +360,8 @@ def _first_outcome(
     try:
         budget.check()
         if method == "auto" and type(model).places is not Model.places:
-            from .fast import transactions_by_key  # noqa: PLC0415 - only for transactions
-            from .search.choose import Searches  # noqa: PLC0415 - as above
+            from .fast import transactions_by_key
+            from .search.choose import Searches
 
             # Single keys can only refute, and take longer than finding the order of a valid history.
             searches = Searches(calls, kinds, model, initial, budget)
@@ -390,8 +390,8 @@ def _invalid(
     kinds: Kinds,
 ) -> CheckResult:
     """Turn witnesses into violations, and the first one into the certificate."""
-    from .certificates import of_witness  # noqa: PLC0415 - a valid history needs no witness
-    from .explain.evidence import WitnessEvidence  # noqa: PLC0415 - as above
+    from .certificates import of_witness
+    from .explain.evidence import WitnessEvidence
 
     history, violations, invalid_keys = question.history, [], len(refuted)
     for witness, key in zip(witnesses, refuted, strict=False):

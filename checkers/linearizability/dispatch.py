@@ -102,7 +102,7 @@ def decide(
             return Decided(outcome, "zones")
         if accesses:
             tried.append(Tried("zones", outcome))
-    from .search import choose  # noqa: PLC0415 - unique values need no search
+    from .search import choose
 
     decided = searches.decide() if searches else choose.decide(calls, kinds, model, initial, budget)
     return decided._replace(tried=[*tried, *decided.tried])

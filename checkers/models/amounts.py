@@ -20,7 +20,7 @@ def plus(one: float, other: float) -> float:
     """Add two amounts as decimals."""
     if type(one) is int and type(other) is int:
         return one + other
-    from fractions import Fraction  # noqa: PLC0415  most banks have whole amounts
+    from fractions import Fraction
 
     exact = Fraction(repr(one)) + Fraction(repr(other))
     return int(exact) if exact.denominator == 1 else float(exact)

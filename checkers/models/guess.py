@@ -89,7 +89,7 @@ def _by_functions(history: History, functions: set[str], watch: Watch, *, sequen
 
 
 def _is_versioned(history: History, functions: set[str], watch: Watch) -> bool:
-    from .versioned_register import VersionedRegister  # noqa: PLC0415 - few histories have such values
+    from .versioned_register import VersionedRegister
 
     return functions <= set(VersionedRegister.functions) and VersionedRegister.is_meant(
         [call for _, call in _calls(history, watch)]

@@ -17,7 +17,7 @@ sys.path.append(str(SITE.parent))
 
 
 def post(path, **body):
-    from django.test import Client  # noqa: PLC0415  the site has to be set up first
+    from django.test import Client
 
     return Client().post(path, body, content_type="application/json")
 

@@ -35,7 +35,7 @@ def redis_that_loses_a_reply(command):
 
 
 def cashews():
-    from cashews import Cache  # noqa: PLC0415  each experiment needs only its own library
+    from cashews import Cache
 
     async def run():
         cache = Cache()
@@ -50,10 +50,10 @@ def cashews():
 
 
 def idempotency():
-    import httpx  # noqa: PLC0415  as above
-    from idempotency_header_middleware import IdempotencyHeaderMiddleware  # noqa: PLC0415  as above
-    from idempotency_header_middleware.backends import RedisBackend  # noqa: PLC0415  as above
-    from starlette.responses import JSONResponse  # noqa: PLC0415  as above
+    import httpx
+    from idempotency_header_middleware import IdempotencyHeaderMiddleware
+    from idempotency_header_middleware.backends import RedisBackend
+    from starlette.responses import JSONResponse
 
     async def run():
         db = redis.asyncio.from_url(f"redis://127.0.0.1:{redis_that_loses_a_reply(b'SET')}")
@@ -84,7 +84,7 @@ def redis_py():
 
 
 def redis_lock():
-    from redis_lock import Lock  # noqa: PLC0415  as above
+    from redis_lock import Lock
 
     return try_twice(lambda db: Lock(db, "room"))
 

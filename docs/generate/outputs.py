@@ -128,7 +128,7 @@ def _take_picture(source: Path, picture: Path) -> None:
     if source.suffix == ".svg":
         shutil.copyfile(source, picture)
         return
-    from playwright.sync_api import sync_playwright  # noqa: PLC0415  only pictures need it
+    from playwright.sync_api import sync_playwright
 
     with sync_playwright() as driver:
         browser = driver.chromium.launch(executable_path=shutil.which("chromium"), args=["--no-sandbox"])

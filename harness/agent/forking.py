@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def node_main(system: str) -> Callable[[], int]:
     """Import what the nodes of a system share, and return the function that runs one of them."""
-    from splitbrain.systems.runtime.main import main  # noqa: PLC0415  the hosts of servers don't need it
+    from splitbrain.systems.runtime.main import main
 
     if system.startswith(f"{systems.__name__}."):  # a user's code runs only in the nodes
         import_module(system.partition(":")[0])

@@ -87,7 +87,7 @@ class HostAgent(Supervisor):
 
     @cached_property
     def _depot(self) -> Depot:
-        from .supplies.depot import Depot  # noqa: PLC0415  hosts that are made of this machine need none
+        from .supplies.depot import Depot
 
         return Depot(self._directory, self.pipe.write, self._guard.renew)
 

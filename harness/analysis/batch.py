@@ -130,7 +130,7 @@ def check_batch(
         yield checked
     if done == len(paths):
         return
-    from ..support.workers import Pool, cores  # noqa: PLC0415  multiprocessing is slow to import
+    from ..support.workers import Pool, cores
 
     count = min(cores(), len(paths) - done)
     if count < 2 or not hasattr(os, "fork"):
@@ -179,7 +179,7 @@ class _Checks(NamedTuple):
             is_other_file = path in self.batch.found and isinstance(error, NoHistoryError)
             return None if is_other_file else failed(str(error), USAGE, str(path))
         except Exception:  # noqa: BLE001  a bug of ours must not pass for a verdict, whatever it is
-            import traceback  # noqa: PLC0415  only then
+            import traceback
 
             traceback.print_exc()
             return failed(

@@ -54,7 +54,7 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
     name = (options.model or _guess(history, options, budget)) if user_model is None else ""
     if user_model is None and (ours := built_in(name)):
         return name, ours()
-    from ..plugins import registry  # noqa: PLC0415  our own models don't need it
+    from ..plugins import registry
 
     if user_model is None:
         return name, registry.find("models", name).make()
@@ -74,13 +74,13 @@ def answering_for(model: Model) -> AbstractContextManager[None]:
     """Report exceptions of a user-defined model as an error message with file and line."""
     if is_built_in(type(model)):
         return nullcontext()
-    from ..plugins import registry  # noqa: PLC0415  as above
+    from ..plugins import registry
 
     return registry.answering_for(type(model))
 
 
 def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
-    from splitbrain.checkers.models.guess import choose  # noqa: PLC0415  not needed with --model
+    from splitbrain.checkers.models.guess import choose
 
     # These options make sense only for a sequential model.
     sequential = options.states_initial or bool(options.stated(("consistency", "nil_reads", "method")))
@@ -88,7 +88,7 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
         return choose(history, budget, sequential=sequential)
     except ModelMismatch as mismatch:
         _refuse_misnamed(history, [entry.load() for entry in SEQUENTIAL], mismatch)
-        from .interpretations.values import are_numbers_text  # noqa: PLC0415  only for this message
+        from .interpretations.values import are_numbers_text
 
         if are_numbers_text(history):
             advice = "If the strings stand for numbers, use --numbers text."
@@ -124,7 +124,7 @@ def decide(case: HistoryToDecide) -> CheckResult:
     try:
         with answering_for(model):
             if initial is None and options.states_initial:
-                from .interpretations.initial_state import stated_state  # noqa: PLC0415  only when asked for
+                from .interpretations.initial_state import stated_state
 
                 initial = stated_state(history, model, options, budget)
             states = None if initial is None else initial.states(history, model)

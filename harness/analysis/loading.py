@@ -96,7 +96,7 @@ def interpreted(history: History, options: CheckOptions) -> History:
         )
         history = replace(history, notes=tuple(notes))
     if options.stated(("order", "numbers", "null")):
-        from .interpretations.table import as_stated  # noqa: PLC0415  only when asked for
+        from .interpretations.table import as_stated
 
         history = as_stated(history, options)
     return history
@@ -111,7 +111,7 @@ def read_source(source: HistorySource, options: CheckOptions) -> History:
         return read_entries(source, keyed=options.keyed, names=names, data_types=data_types)
     path = Path(source)
     if is_run(path):
-        from ..store.directory import RunDirectory  # noqa: PLC0415  only a run needs it
+        from ..store.directory import RunDirectory
 
         file = RunDirectory(path).history
         return read_history(
@@ -131,7 +131,7 @@ def names_in(options: CheckOptions) -> Names:
     """Return what the options say about the fields and words of a log."""
     reading = None
     if options.reading is not None:
-        from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for
+        from splitbrain.histories.dialects.reading_file import parse_reading
 
         try:
             reading = parse_reading(options.reading)
@@ -144,8 +144,8 @@ def names_in(options: CheckOptions) -> Names:
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
     """Return the function names of each built-in model that the history may be about."""
-    from splitbrain.checkers import models  # noqa: PLC0415  keeps --help fast
-    from splitbrain.checkers.models.catalog import SEQUENTIAL  # noqa: PLC0415  as above
+    from splitbrain.checkers import models
+    from splitbrain.checkers.models.catalog import SEQUENTIAL
 
     user_model = options.own_model
     if user_model is not None:

@@ -127,7 +127,7 @@ class CheckOptions:
             UsageError: an option does not exist, or does not take that value.
         """
         if isinstance(keywords.get("timeout"), str):
-            from ..support.durations import as_seconds  # noqa: PLC0415  keeps a check's start short
+            from ..support.durations import as_seconds
 
             keywords["timeout"] = as_seconds(keywords["timeout"], "`timeout`")
         for name, value in keywords.items():
@@ -197,9 +197,9 @@ def load_reading(path: Path) -> str:
     Raises:
         UsageError: the file can't be read, or holds no reading.
     """
-    from splitbrain.histories.dialects.reading_file import parse_reading  # noqa: PLC0415  only when asked for
+    from splitbrain.histories.dialects.reading_file import parse_reading
 
-    from ..support.typed_json import load_text, parse_toml  # noqa: PLC0415  as above
+    from ..support.typed_json import load_text, parse_toml
 
     text = load_text(path, "The reading")
     parse_toml(text, path)  # it names the place and the character that is wrong
@@ -256,7 +256,7 @@ def recall(path: Path, options: CheckOptions) -> CheckOptions:
     file = path.parent / REMEMBERED_FILE
     if not file.is_file():
         return options
-    from ..support.typed_json import load_text  # noqa: PLC0415  only where something is remembered
+    from ..support.typed_json import load_text
 
     try:
         remembered = _from_json(parse_json(load_text(file, "The file of remembered options")), REMEMBERED)
@@ -299,7 +299,7 @@ def _from_json(document: Any, names: Collection[str]) -> CheckOptions:
     """
     if document == {}:
         return DEFAULTS
-    import msgspec  # noqa: PLC0415  only where something is stored
+    import msgspec
 
     try:
         stored = msgspec.convert(document, dict[str, Any])

@@ -96,14 +96,14 @@ def check(
             raise UsageError("`follow` can't be combined with options that write files.")
         return _check_and_write(source, asked, targets)
     if follow and path is not None:
-        from .following import follow as follow_file  # noqa: PLC0415  only when asked for
+        from .following import follow as follow_file
 
         return follow_file(path, asked, check_source)
     return check_source(source, asked)
 
 
 def _check_and_write(source: HistorySource, options: CheckOptions, targets: dict[str, Target]) -> Verdict:
-    from ..report.output_files import Files, write_files  # noqa: PLC0415  only when asked for
+    from ..report.output_files import Files, write_files
 
     for name, target in targets.items():
         if not isinstance(target, str | os.PathLike | None):
@@ -136,7 +136,7 @@ def check_source(
         # A run records how its history is read, so no other interpretation is tried.
         verdict = _check_history(history, options, budget, of_run=path is not None and is_run(path.parent))
         if verdict.valid is True and options.stated((*READING, "initial", "initial_values")):
-            from .interpretations.explained_away import explained_away  # noqa: PLC0415  only with options
+            from .interpretations.explained_away import explained_away
 
             remarks = explained_away(verdict.checks[0], as_read, options, budget, case_of)
             verdict = replace(verdict, remarks=(*remarks, *verdict.remarks))
@@ -149,7 +149,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         name, model = choose_model(history, options, budget)
     except BudgetExceeded as exceeded:
         why = f"{exceeded} was reached while guessing the model (--model skips that)"
-        from splitbrain.checkers.linearizability.reasons import undecided  # noqa: PLC0415 - rarely needed
+        from splitbrain.checkers.linearizability.reasons import undecided
 
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
@@ -163,15 +163,15 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
     if history.tested is None:
         results = [decided(case)]
     else:
-        from .store_claims import check_claims  # noqa: PLC0415  only for files that say what was tested
+        from .store_claims import check_claims
 
         results = check_claims(case, decided)
     if results[0].valid is True and options.order in (None, "time") and TIED in history.notes and not of_run:
-        from .interpretations.ties import keep_client_order  # noqa: PLC0415  only for such files
+        from .interpretations.ties import keep_client_order
 
         results[0], history = keep_client_order(results[0], case)
     if (history.unread or history.log or _has_outer_fields(history)) and not of_run:
-        from .interpretations.fields import try_other_readings  # noqa: PLC0415  only for such files
+        from .interpretations.fields import try_other_readings
 
         results[0], reading_remarks = try_other_readings(results[0], case, stated, case_of)
         remarks += reading_remarks
@@ -188,7 +188,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         )
     sensitivity = None
     if options.sensitivity and result.valid is True:
-        from ..support.internal_errors import OptionalSteps  # noqa: PLC0415  a plain check starts without it
+        from ..support.internal_errors import OptionalSteps
 
         optional = OptionalSteps()
         sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, model, result, budget))
@@ -219,7 +219,7 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
         source = hidden_violations.in_any_history if of_run else hidden_violations.in_a_file
         result, _ = reconsider(result, case, source)
     elif result.valid is False and not of_run:
-        from .interpretations import false_violations  # noqa: PLC0415  only for invalid histories
+        from .interpretations import false_violations
 
         result, new_remarks = reconsider(result, case, false_violations.in_a_file)
     if result.valid is True:
@@ -236,7 +236,7 @@ def _with_defaults(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
     """Fill in the options that the file states or clearly implies, with a remark for each."""
     if case.options.states_initial or not _has_outer_fields(case.history):
         return _with_empty_strings(case)
-    from splitbrain.histories.outer_fields import initial_values  # noqa: PLC0415  only for such files
+    from splitbrain.histories.outer_fields import initial_values
 
     stated, remarks = initial_values(case.history), list[str]()
     if all(key is not None for key, _ in stated):
@@ -252,7 +252,7 @@ def _with_empty_strings(case: HistoryToDecide) -> tuple[HistoryToDecide, list[st
     names = ("kv",) if history.log is None else ("kv", "register", "cas-register")
     if case.model.name not in names or options.states_initial:
         return case, []
-    from .interpretations import values  # noqa: PLC0415  only for these models
+    from .interpretations import values
 
     if not values.spells_null_as_empty_string(history):
         return case, []
@@ -281,9 +281,9 @@ def _completed(result: CheckResult, case: HistoryToDecide) -> CheckResult:
 def _sensitivity(
     history: History, model: Model, result: CheckResult, budget: Budget
 ) -> dict[str, Any] | None:
-    from random import Random  # noqa: PLC0415  only when asked for
+    from random import Random
 
-    from splitbrain.checkers.sensitivity.score import measure_sensitivity  # noqa: PLC0415  as above
+    from splitbrain.checkers.sensitivity.score import measure_sensitivity
 
     if result.certificate is None or isinstance(model, WorkloadModel):
         return None
@@ -292,8 +292,8 @@ def _sensitivity(
 
 
 def _check_run(path: Path, options: CheckOptions) -> Verdict:
-    from ..judging.judge import judge  # noqa: PLC0415  only a run needs it
-    from ..store.directory import RunDirectory  # noqa: PLC0415  as above
+    from ..judging.judge import judge
+    from ..store.directory import RunDirectory
 
     if replace(options, timeout=None, max_memory=None, sensitivity=False) != CheckOptions():
         raise UsageError(
@@ -301,7 +301,7 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
             f"To use other options, check {path / 'history.jsonl'}."
         )
     if is_sql_witness(path):
-        from .. import parts  # noqa: PLC0415  as above
+        from .. import parts
 
         return parts.check_witness(RunDirectory(path))
     return judge(RunDirectory(path), timeout=options.timeout, max_memory_mb=options.max_memory)

@@ -121,8 +121,8 @@ def _against_time(
     """
     if not needs_time_order(history):
         return found
-    from .deciding import HistoryToDecide, choose_model, decide  # noqa: PLC0415  only for such files
-    from .interpretations.hidden_violations import by_time_stamps  # noqa: PLC0415  as above
+    from .deciding import HistoryToDecide, choose_model, decide
+    from .interpretations.hidden_violations import by_time_stamps
 
     initial = [Initial(None, proof["initial"])] if "initial" in proof else []
     initial += [Initial(*pair) for pair in proof.get("initials", ())]
@@ -145,7 +145,7 @@ def _against_time(
 def _verify_notes(
     proof: Mapping[str, Any], run: Path, budget: Budget | None, timeout: float | None, max_memory: int | None
 ) -> Verification:
-    from ..spec.record import read_record  # noqa: PLC0415  only a run needs it
+    from ..spec.record import read_record
 
     if not is_run(run):
         raise UsageError(
@@ -188,7 +188,7 @@ def _named(assumption: str, value: Any) -> str:
 
 def _recorded(run: RunDirectory) -> dict[str, Any]:
     """Return what a run's history is checked with; what its record does not state is the default."""
-    from ..spec.record import read_record  # noqa: PLC0415  only a run needs it
+    from ..spec.record import read_record
 
     record = read_record(run)
     recorded: dict[str, Any] = {
@@ -277,7 +277,7 @@ def _history(source: HistorySource, proof: Mapping[str, Any], max_memory: int | 
 
 def _notes(run: Path, outcome: Outcome | None) -> dict[str, list[NodeNote]]:
     """Read the notes of a run's nodes, with their times on the controller's clock."""
-    from splitbrain.checkers.protocols.notes import load_notes  # noqa: PLC0415  only a run needs it
+    from splitbrain.checkers.protocols.notes import load_notes
 
     try:
         return load_notes(run) if outcome is None else load_notes(run, outcome.clock, outcome.origins)

@@ -84,7 +84,7 @@ class DaskCluster:
             UsageError: Dask is not installed, no scheduler answers, or there are no workers.
         """
         try:
-            import distributed  # noqa: F401, PLC0415  an extra
+            import distributed  # noqa: F401  an extra
         except ImportError as error:
             raise UsageError("`--cluster` needs Dask: pip install distributed.") from error
         for name in DASK_LOGS:
@@ -202,7 +202,7 @@ class DaskCluster:
 
 def _connect(address: str, seconds: float) -> Client:
     """Return a new client, or raise. Dask's timeout doesn't cover a scheduler that accepts and hangs."""
-    from distributed import Client  # noqa: PLC0415  an extra
+    from distributed import Client
 
     outcome: SimpleQueue[Client | Exception] = SimpleQueue()
 
@@ -220,7 +220,7 @@ def _connect(address: str, seconds: float) -> Client:
 
 
 def _one_a_host(workers: Iterable[str]) -> list[str]:
-    from distributed.comm.addressing import get_address_host  # noqa: PLC0415  an extra
+    from distributed.comm.addressing import get_address_host
 
     return sorted({get_address_host(worker): worker for worker in workers}.values())
 
@@ -263,7 +263,7 @@ class _Task:
 
 def _wait_for_any(tasks: Collection[_Task]) -> None:
     """Wait until one of the tasks is over, or it is time to look at the cluster again."""
-    from distributed import wait  # noqa: PLC0415  an extra
+    from distributed import wait
 
     if all(task.is_pending for task in tasks):
         with suppress(Exception, CancelledError):  # timeout or disconnect; the next poll finds out

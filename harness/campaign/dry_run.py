@@ -56,7 +56,7 @@ def _about_hosts(tests: Sequence[Test]) -> Iterator[str]:
     groups = {test.hosts for test in tests if test.hosts}
     if not groups:
         return
-    from ..backends.hosts.ssh import find  # noqa: PLC0415  few campaigns have hosts
+    from ..backends.hosts.ssh import find
 
     failures = {name: failure for hosts in groups for name, failure in find(hosts)[1].items()}
     if wrong := {name: failure for name, failure in failures.items() if not failure.passing}:

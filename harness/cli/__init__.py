@@ -71,7 +71,7 @@ class VerbGroup(click.Group):
         if cmd_name not in VERBS:
             return None
         if not hasattr(os, "fork") and cmd_name not in PORTABLE_VERBS:
-            from ..support.platforms import needs_linux  # noqa: PLC0415  keeps start-up fast
+            from ..support.platforms import needs_linux
 
             raise needs_linux(f"`splitbrain {cmd_name}`")
         function = "promises" if cmd_name == "properties" else cmd_name
@@ -102,7 +102,7 @@ class VerbGroup(click.Group):
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Complete a verb without importing them all."""
-        from click.shell_completion import CompletionItem  # noqa: PLC0415  keeps start-up fast
+        from click.shell_completion import CompletionItem
 
         verbs = [
             CompletionItem(name, help=verb.summary)
@@ -133,7 +133,7 @@ def _module(verb: str) -> str:
 
 def _print_completion(context: click.Context, _parameter: click.Parameter, shell: str | None) -> None:
     if shell is not None:
-        from click.shell_completion import get_completion_class  # noqa: PLC0415  keeps start-up fast
+        from click.shell_completion import get_completion_class
 
         completion = get_completion_class(shell)
         assert completion is not None

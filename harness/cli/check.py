@@ -87,7 +87,7 @@ def check(
     if remember:
         stored.remember(files[0], asked)
     if show_reading:
-        from ..analysis.shown_reading import shown_reading  # noqa: PLC0415  keeps --help fast
+        from ..analysis.shown_reading import shown_reading
 
         if len(files) > 1 or follows or json_output or written != Files():
             raise UsageError("--show-reading takes one file, and can't be combined with other output.")
@@ -97,15 +97,15 @@ def check(
             raise problem
         return VALID
     if follows:
-        from ..analysis.following import follow  # noqa: PLC0415  keeps --help fast
-        from ..analysis.pipeline import check_source  # noqa: PLC0415  as above
+        from ..analysis.following import follow
+        from ..analysis.pipeline import check_source
 
         if len(files) > 1 or written != Files():
             raise UsageError("--follow takes one file, and can't be combined with options that write files.")
         verdict = follow(_opened(files[0]), asked, check_source)
         emit(show(verdict))
         return verdict.exit_code
-    from ..analysis.batch import find_histories  # noqa: PLC0415  as above
+    from ..analysis.batch import find_histories
 
     batch = find_histories(files)
     if together and len(batch.paths) > 1:
@@ -120,7 +120,7 @@ def _as_json(verdict: Verdict) -> str:
 
 
 def _as_text(verdict: Verdict) -> str:
-    from ..report.verdict import render_verdict  # noqa: PLC0415  not needed for --json
+    from ..report.verdict import render_verdict
 
     return render_verdict(with_context(verdict), verbose=is_verbose())
 
@@ -133,11 +133,11 @@ def answer(
     path: Path, asked: CheckOptions, written: Files, show: Callable[[Verdict], str], *, json_output: bool
 ) -> int:
     """Check one file or run, print the verdict and write the files asked for; return the exit code."""
-    from ..analysis.pipeline import check_source  # noqa: PLC0415  keeps --help fast
+    from ..analysis.pipeline import check_source
 
     path, verdict = _opened(path), None
     if path.is_dir():
-        from .which_code import say_which_code  # noqa: PLC0415  a history file has none
+        from .which_code import say_which_code
 
         say_which_code(path, as_it_was=True)
     try:
@@ -156,7 +156,7 @@ def answer(
 def _answer_together(
     batch: Batch, asked: CheckOptions, written: Files, show: Callable[[Verdict], str]
 ) -> int:
-    from ..analysis.several_files import check_together  # noqa: PLC0415  keeps --help fast
+    from ..analysis.several_files import check_together
 
     if written.certificate is not None:
         raise UsageError("A certificate is about one file: leave out --certificate, or join the files first.")
@@ -169,9 +169,9 @@ def _answer_together(
 
 def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_output: bool) -> int:
     """Print a line for each file and a total; return the exit code of the worst verdict."""
-    from ..analysis.batch import check_batch  # noqa: PLC0415  keeps --help fast
-    from ..analysis.several_files import OneRun  # noqa: PLC0415  as above
-    from ..report.many import Summary  # noqa: PLC0415  as above
+    from ..analysis.batch import check_batch
+    from ..analysis.several_files import OneRun
+    from ..report.many import Summary
 
     def waiting(done: int) -> None:
         click.echo(f"checked {done} of {len(batch.paths)} files", err=True)

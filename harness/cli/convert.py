@@ -28,9 +28,9 @@ def convert(file: Path, out: Path, **options: Any) -> int:
 
     .edn is Jepsen's format, for Knossos and Elle. .json is for Porcupine. .jsonl is splitbrain's own.
     """
-    from ..analysis.converting import question_before_converting, what_is_left_out  # noqa: PLC0415  keeps --help fast
-    from ..report.text import terminal_width  # noqa: PLC0415  as above
-    from ..report.verdict import headline  # noqa: PLC0415  as above
+    from ..analysis.converting import question_before_converting, what_is_left_out
+    from ..report.text import terminal_width
+    from ..report.verdict import headline
 
     form = FORMS.get(out.suffix)
     if form is None:

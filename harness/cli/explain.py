@@ -72,7 +72,7 @@ def explain(
     if around is not None:
         raise UsageError("--around needs --key.")
     if cause or lines or is_replay_file(file):
-        from .cause import explain_simulated  # noqa: PLC0415  keeps --help fast
+        from .cause import explain_simulated
 
         seconds = options["timeout"]
         return explain_simulated(
@@ -83,7 +83,7 @@ def explain(
             json_output=json_output,
             lines=lines,
         )
-    from ..report.explanation import paragraph, render_explanation  # noqa: PLC0415  keeps --help fast
+    from ..report.explanation import paragraph, render_explanation
 
     def show(verdict: Verdict) -> str:
         document = verdict.to_json()
@@ -97,8 +97,8 @@ def explain(
 
 
 def _list_key(path: Path, key: str, around: float | None, options: CheckOptions, *, json_output: bool) -> int:
-    from ..analysis.loading import load, with_remembered  # noqa: PLC0415  keeps --help fast
-    from ..report.key_history import key_history, render_key_history  # noqa: PLC0415  as above
+    from ..analysis.loading import load, with_remembered
+    from ..report.key_history import key_history, render_key_history
 
     faults = ()
     if is_run(path) and (path / "verdict.json").exists():

@@ -235,12 +235,12 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> Non
 
 def _shrink_plan(finding: Finding, seconds: float | None, *, is_named: bool) -> bool:
     """Shrink the plan of a real finding, if that is due; return whether it was."""
-    from ..backends.capabilities import FOREIGN, can  # noqa: PLC0415  a list of findings needs none of these
-    from ..judging.signatures import read_shrunk  # noqa: PLC0415  as above
-    from ..spec.record import read_record  # noqa: PLC0415  as above
-    from ..spec.resolve import resolve  # noqa: PLC0415  as above
-    from .shrink import how_to_shrink  # noqa: PLC0415  as above
-    from .shrink_real import shrink_real  # noqa: PLC0415  as above
+    from ..backends.capabilities import FOREIGN, can
+    from ..judging.signatures import read_shrunk
+    from ..spec.record import read_record
+    from ..spec.resolve import resolve
+    from .shrink import how_to_shrink
+    from .shrink_real import shrink_real
 
     run = RunDirectory(finding.replay)
     spec = read_record(run).spec
@@ -272,7 +272,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     gone, or expected.
     """
     _check_platform("replay")
-    from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding  # noqa: PLC0415  it simulates
+    from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or list(filter(is_worth_replaying, found))
@@ -307,9 +307,9 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
     Raises:
         UsageError: it doesn't show the finding any more.
     """
-    from ..report.simulated_failure import write_failure  # noqa: PLC0415  only shrinking simulates
-    from ..shrink.shrinker import shrink as make_small  # noqa: PLC0415  as above
-    from .shrink import case_to_shrink  # noqa: PLC0415  as above
+    from ..report.simulated_failure import write_failure
+    from ..shrink.shrinker import shrink as make_small
+    from .shrink import case_to_shrink
 
     output, case = store / SMALLEST / f"{finding.id}.json", case_to_shrink(finding.replay)
     shrunk = make_small(case, finding.kind, alike=True, seconds=seconds, clock=process_time)

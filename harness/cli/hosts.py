@@ -63,8 +63,8 @@ def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool, **t
 
 
 def _planned(wanted: tuple[NamedHost, ...], test: Mapping[str, Any]) -> PlannedTest:
-    from ..runner.deployment import cluster_for  # noqa: PLC0415  keeps --help fast
-    from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  as above
+    from ..runner.deployment import cluster_for
+    from ..runner.prepare import RunOptions, prepare
 
     prepared = prepare(RunOptions(**test, hosts=wanted))
     cluster = cluster_for(prepared.resolved, prepared.spec, Path())  # it is never opened

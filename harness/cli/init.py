@@ -85,7 +85,7 @@ def init(file: Path | None, system: str | None = None) -> None:
 
 
 def _init_copy(system: str, folder: Path) -> None:
-    from .copying import copy_of  # noqa: PLC0415  keeps --help fast
+    from .copying import copy_of
 
     if not re.fullmatch(r"[A-Za-z]\w*", folder.name, re.ASCII) or keyword.iskeyword(folder.name):
         raise UsageError(
@@ -103,8 +103,8 @@ def _init_copy(system: str, folder: Path) -> None:
 
 def _init_project(project: Path) -> None:
     """Write a test template, and a second compose file that mounts it into a copy of a service."""
-    from ..servers.compose.load import published_ports  # noqa: PLC0415  keeps --help fast
-    from ..servers.compose.project import read_project  # noqa: PLC0415  keeps --help fast
+    from ..servers.compose.load import published_ports
+    from ..servers.compose.project import read_project
 
     services = read_project([project.absolute()])["services"]
     needed = {name for service in services.values() for name in service.get("depends_on", ())}

@@ -31,7 +31,7 @@ SYSTEM_COLUMNS = ("name", "members", "summary")
 @json_option
 def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
     """List the systems under test, or show the details of each SYSTEM."""
-    from ..spec.members import as_typed  # noqa: PLC0415  keeps --help fast
+    from ..spec.members import as_typed
 
     rows = []
     for name in systems or registry.names("systems"):
@@ -94,8 +94,8 @@ def workloads(workload_name: str | None = None, *, json_output: bool) -> None:
 
 
 def _describe_workload(name: str, *, json_output: bool) -> None:
-    from ..spec.workload_options import defaults_of  # noqa: PLC0415  keeps --help fast
-    from ..workloads.values import KINDS  # noqa: PLC0415  keeps --help fast
+    from ..spec.workload_options import defaults_of
+    from ..workloads.values import KINDS
 
     workload = registry.find("workloads", name).value
     options = defaults_of(workload)

@@ -54,7 +54,7 @@ class Duration(FiniteRange):
         try:
             float(value)
         except ValueError:
-            from ..support.durations import EXAMPLES, seconds_in  # noqa: PLC0415  keeps a check's start short
+            from ..support.durations import EXAMPLES, seconds_in
 
             if (seconds := seconds_in(value)) is None:
                 self.fail(f"{value!r} is not {EXAMPLES}", param, ctx)
@@ -103,9 +103,9 @@ def completing(kind: str) -> Callable[[click.Context, click.Parameter, str], lis
     """Return a shell completion for the registered names of a kind; in a list, for its last name."""
 
     def complete(_context: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
-        from click.shell_completion import CompletionItem  # noqa: PLC0415  keeps --help fast
+        from click.shell_completion import CompletionItem
 
-        from ..plugins import registry  # noqa: PLC0415  keeps --help fast
+        from ..plugins import registry
 
         if typed.startswith((".", "/")):
             return [CompletionItem(typed, type="file")]
@@ -189,7 +189,7 @@ def is_verbose() -> bool:
 
 def _remember_junit(context: click.Context, _parameter: click.Parameter, target: Path | None) -> None:
     if target is not None:
-        from ..report.output_files import check_writable  # noqa: PLC0415  keeps --help fast
+        from ..report.output_files import check_writable
 
         check_writable("--junit", target)
     context.meta["junit"] = target
@@ -209,7 +209,7 @@ def write_junit_if_asked(verdicts: Sequence[Mapping[str, Any]]) -> None:
     """Write verdicts to the file that the running subcommand's `junit_option` names, if it names one."""
     context = click.get_current_context(silent=True)
     if context is not None and (target := context.meta.get("junit")):
-        from ..report.output_files import write_junit  # noqa: PLC0415  as above
+        from ..report.output_files import write_junit
 
         write_junit(target, verdicts)
 

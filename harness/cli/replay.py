@@ -107,7 +107,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     directory = RunDirectory(run.parent if run.name in RUN_FILES else run)
     in_simulation = ("on", "search", "kind", "true_time")
     if is_sql_witness(directory.path):
-        from .sql import replay_witness  # noqa: PLC0415  other runs don't need it
+        from .sql import replay_witness
 
         others = (*in_simulation, "output", *REPLAY_FILE_OPTIONS)
         _no_options(options, others, "is not for a witness of `splitbrain sql`")

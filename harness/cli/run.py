@@ -89,12 +89,12 @@ def run(
 
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
-    from dataclasses import replace  # noqa: PLC0415  keeps --help fast
+    from dataclasses import replace
 
-    from ..backends.capabilities import is_simulated  # noqa: PLC0415  keeps --help fast
-    from ..runner.prepare import RunOptions, prepare  # noqa: PLC0415  keeps --help fast
-    from ..spec.members import arguments_as_settings  # noqa: PLC0415  keeps --help fast
-    from ..verdict import Cause  # noqa: PLC0415  keeps --help fast
+    from ..backends.capabilities import is_simulated
+    from ..runner.prepare import RunOptions, prepare
+    from ..spec.members import arguments_as_settings
+    from ..verdict import Cause
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
@@ -122,7 +122,7 @@ def refuse_extra_arguments(system: str, arguments: tuple[str, ...]) -> None:
 
 def find_hosts(named: tuple[str, ...], listed: Path | None) -> tuple[NamedHost, ...]:
     """Return the hosts that were named on the command line and in a file."""
-    from ..backends.hosts.inventory import read_host, read_hosts  # noqa: PLC0415  keeps --help fast
+    from ..backends.hosts.inventory import read_host, read_hosts
 
     return (*map(read_host, named), *(read_hosts(listed) if listed is not None else ()))
 
@@ -131,11 +131,11 @@ def show_run(
     prepared: Prepared, store: Path, *, json_output: bool, fail_fast: bool = False
 ) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run, print its progress and verdict; return its verdict and directory."""
-    from ..api import describe, execute_run  # noqa: PLC0415  as above
-    from ..backends.netns.network import become_root  # noqa: PLC0415  as above
-    from ..report.progress import LiveLine  # noqa: PLC0415  keeps --help fast
-    from ..report.verdict import render_verdict  # noqa: PLC0415  as above
-    from .which_code import say_if_no_revision  # noqa: PLC0415  as above
+    from ..api import describe, execute_run
+    from ..backends.netns.network import become_root
+    from ..report.progress import LiveLine
+    from ..report.verdict import render_verdict
+    from .which_code import say_if_no_revision
 
     become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
     click.echo(describe(prepared), err=True)

@@ -83,7 +83,7 @@ def install_option(command: Callable[..., int]) -> Callable[..., int]:
     def installing(*arguments: Any, install: bool = False, **options: Any) -> int:
         if not install:
             return command(*arguments, **options)
-        from ..backends.hosts.packages import installation_allowed  # noqa: PLC0415  keeps --help fast
+        from ..backends.hosts.packages import installation_allowed
 
         if "hosts" in options and not (options["hosts"] or options["listed"]):
             raise click.UsageError("--install is for SSH hosts; name them with --host or --hosts")

@@ -195,8 +195,8 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
                 shutil.rmtree(store / each["path"], ignore_errors=True)
         freed = sum(each["bytes"] or 0 for each in chosen)
         if older_than is not None:
-            from ..campaign.journal import fold_journal  # noqa: PLC0415  a list of runs needs neither
-            from ..campaign.record import finished_before  # noqa: PLC0415  as above
+            from ..campaign.journal import fold_journal
+            from ..campaign.record import finished_before
 
             freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
         index.refresh(time.time_ns())

@@ -50,8 +50,8 @@ def verify(
     Exit 0: the certificate holds, so its verdict stands. 1: it does not. 2: this could not be decided within
     the time or the memory.
     """
-    from ..analysis import verifying  # noqa: PLC0415  keeps --help fast
-    from ..report.verification import render_of_run, render_verification  # noqa: PLC0415  as above
+    from ..analysis import verifying
+    from ..report.verification import render_of_run, render_verification
 
     def check(path: Path, history: Path) -> tuple[Verification, dict[str, Any]]:
         proof = verifying.read_certificate(path, history)

@@ -21,14 +21,14 @@ def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
     sentence = ""
     with suppress(UsageError):  # the command says why it can't be read
         if (path / CODE).is_dir() and (path / "run.json").is_file():
-            from ..spec.find_code import locate_code  # noqa: PLC0415  a history needs neither
-            from ..spec.record import stored_record  # noqa: PLC0415  as above
+            from ..spec.find_code import locate_code
+            from ..spec.record import stored_record
 
             run = RunDirectory(path)
             record = stored_record(run)
             sentence = locate_code(record.spec, record.code, run.path, as_it_was=as_it_was).sentence
         elif not as_it_was and is_replay_file(path):
-            from ..replay.file import read_with_code  # noqa: PLC0415  as above
+            from ..replay.file import read_with_code
 
             sentence = read_with_code(path)[1].sentence
     if sentence:
@@ -37,7 +37,7 @@ def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
 
 def say_if_no_revision(system: type) -> None:
     """Say why the commit of a system in a Git checkout is not recorded, if it isn't."""
-    from ..plugins.revisions import why_no_revision  # noqa: PLC0415  a history needs no Git
+    from ..plugins.revisions import why_no_revision
 
     if why := why_no_revision(system):
         click.echo(why, err=True)

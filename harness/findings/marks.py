@@ -135,7 +135,7 @@ def change_remark(store: Path, finding: str, **said: Any) -> None:
 
 def change_remark_in(path: Path, finding: str, **said: Any) -> None:
     """Set marks on a finding in a file, as `change_remark` does."""
-    import tomlkit  # noqa: PLC0415  only for changes
+    import tomlkit
 
     marked = _read(path).get(finding, Remark())
     with writing(path):

@@ -166,8 +166,8 @@ def _compiled(function: Callable[..., Any]) -> Callable[..., Any] | None:
 
 @cache
 def _warn_once() -> None:
-    import logging  # noqa: PLC0415 - rarely needed, and slow to import
-    import multiprocessing  # noqa: PLC0415 - as above
+    import logging
+    import multiprocessing
 
     if multiprocessing.parent_process() is None:  # or each worker would warn
         logging.getLogger("splitbrain").warning(SLOWER)

@@ -43,8 +43,8 @@ class Programs(SteppedNodes):
         return super().check()
 
     def setup(self, placement: Placement) -> Setup:
-        from ..backends.client_connections import NodeClients  # noqa: PLC0415  simulations don't need it
-        from ..backends.parts import Setup  # noqa: PLC0415  as above
+        from ..backends.client_connections import NodeClients
+        from ..backends.parts import Setup
 
         resolved, spec, workload = self.resolved, self.spec, self.resolved.workload
         settings = _program_settings(resolved, {**resolved.system.settings, **spec.settings})

@@ -160,7 +160,7 @@ class Guard:
 
     def _is_trusted(self, adapter: Path) -> bool:
         """A checkout has programs of its own. Who allows a run's copy in it means that checkout's too."""
-        from ..support.checkouts import checkout_of  # noqa: PLC0415  every command imports this module
+        from ..support.checkouts import checkout_of
 
         top = checkout_of(adapter)
         is_here = top is not None and Path.cwd().is_relative_to(top)
@@ -329,7 +329,7 @@ def digest(path: Path) -> str:
 
 
 def _sha256(data: bytes) -> str:
-    import hashlib  # noqa: PLC0415  it loads OpenSSL, and every command imports this module
+    import hashlib
 
     return hashlib.sha256(data).hexdigest()
 

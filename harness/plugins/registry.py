@@ -168,7 +168,7 @@ class Plugin:
 @cache
 def _installed() -> list[EntryPoint]:
     """Return the entry points of all kinds; looking through all installed packages takes milliseconds."""
-    from importlib.metadata import entry_points  # noqa: PLC0415  and so does importing this
+    from importlib.metadata import entry_points
 
     every = entry_points()
     ours = (group for group in every.groups if group.startswith("splitbrain."))

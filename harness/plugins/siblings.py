@@ -45,7 +45,7 @@ def imports_of(file: Path, *, relative: bool = False) -> frozenset[str]:
 
 @lru_cache(maxsize=1024)
 def _imports(source: bytes, relative: bool) -> frozenset[str]:  # noqa: FBT001  a key of the cache
-    import ast  # noqa: PLC0415  every command imports this module, and few load a file
+    import ast
 
     try:
         with warnings.catch_warnings(action="ignore"):

@@ -53,7 +53,7 @@ def line_of(source: str, error: BaseException) -> int | None:
     """Return the innermost line of a file that an exception passed, or None."""
     if isinstance(error, SyntaxError) and error.filename == source:
         return error.lineno
-    import traceback  # noqa: PLC0415  every check imports this module, and few need it
+    import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
     return next((frame.lineno for frame in reversed(frames) if frame.filename == source), None)
@@ -79,7 +79,7 @@ def load_file(path: Path) -> Any:
     root, name = package_of(path)
     # A name of its own for each path: a user's `random.py` must not shadow the library's, nor one
     # `mine.py` another.
-    import hashlib  # noqa: PLC0415  as above
+    import hashlib
 
     alias = f"{FILE_MODULE_PREFIX}{root.stem}_{hashlib.sha256(str(root).encode()).hexdigest()[:12]}"
     if make_importable(siblings_of(path, root)):

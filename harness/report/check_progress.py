@@ -33,7 +33,7 @@ def _tell(path: str, budget: Budget, done: Event) -> None:
     began = monotonic()
     if done.wait(FIRST_UPDATE_SECONDS):
         return
-    from .progress import LiveLine  # noqa: PLC0415  only slow checks need it
+    from .progress import LiveLine
 
     with LiveLine() as line:
         while True:

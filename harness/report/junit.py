@@ -102,7 +102,7 @@ def _message(verdict: Mapping[str, Any]) -> str:
 
 def _what_ran(run: Path) -> str:
     """Name a run by what it tested, so that a CI system recognises the same test in the next build."""
-    from ..spec.record import stored_record  # noqa: PLC0415  only a run needs it
+    from ..spec.record import stored_record
 
     try:
         spec = stored_record(RunDirectory(run)).spec

@@ -78,13 +78,13 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
             )
             _say(f"{why}, so {files.certificate} was not written.")
         else:
-            from ..compat.certificates import versioned  # noqa: PLC0415  only when asked for
+            from ..compat.certificates import versioned
 
             write_text(files.certificate, json.dumps(versioned(verdict.certificate)) + "\n")
             _say_what_is_not_proved(verdict)
     if files.dot is not None:
-        from .witness.dot import render_dot  # noqa: PLC0415  only when asked for
-        from .witness.graphml import render_graphml  # noqa: PLC0415  as above
+        from .witness.dot import render_dot
+        from .witness.graphml import render_graphml
 
         graph = (render_graphml if files.dot.suffix == ".graphml" else render_dot)(with_context(verdict))
         if graph is None:
@@ -94,7 +94,7 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
     if files.junit is not None:
         write_junit(files.junit, [verdict.to_json()])
     if files.witness is not None:
-        from .witness.page import render_page  # noqa: PLC0415  only this needs jinja2
+        from .witness.page import render_page
 
         history = load_history(path) if verdict.history is None else verdict.history
         write_text(files.witness, render_page(with_context(verdict), history, verdict.certificate))
@@ -104,10 +104,10 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
     """Return the JSON form of a verdict; for a history file, add nodes, times and client names."""
     document = verdict.to_json()
     if verdict.context is None and verdict.history is not None and verdict.violations:
-        from splitbrain.histories.dialects.quoting import quoted  # noqa: PLC0415  only for violations
+        from splitbrain.histories.dialects.quoting import quoted
 
-        from ..judging.context import context_of  # noqa: PLC0415  as above
-        from .history_data import has_ticks, origin_of  # noqa: PLC0415  as above
+        from ..judging.context import context_of
+        from .history_data import has_ticks, origin_of
 
         operations = context_of(verdict.violations, verdict.history)["operations"]
         origin, is_unknown = origin_of(verdict.history) / 1e9, has_ticks(verdict.history)
@@ -123,7 +123,7 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
 
 
 def _say_what_is_not_proved(verdict: Verdict) -> None:
-    from .explanation import OWN_MODEL, where_the_proof_is  # noqa: PLC0415  only with a certificate
+    from .explanation import OWN_MODEL, where_the_proof_is
 
     if where_the_proof_is(verdict.to_json()) == OWN_MODEL:
         _say(OWN_MODEL)
@@ -138,7 +138,7 @@ def write_junit(target: Path, verdicts: Sequence[Mapping[str, Any]]) -> None:
     Raises:
         UsageError: the file can't be written.
     """
-    from .junit import render_junit  # noqa: PLC0415  only when asked for
+    from .junit import render_junit
 
     write_text(target, render_junit(verdicts))
 

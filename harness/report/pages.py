@@ -23,7 +23,7 @@ def render(template: str, **what: Any) -> str:
 
 @cache
 def _templates() -> Environment:
-    from jinja2 import Environment, PackageLoader, StrictUndefined  # noqa: PLC0415  0.1 s that only pages need
+    from jinja2 import Environment, PackageLoader, StrictUndefined
 
     environment = Environment(
         loader=PackageLoader("splitbrain.report", "templates"),
@@ -40,7 +40,7 @@ def _templates() -> Environment:
 
 def _with_code(sentence: str) -> Markup:
     """Escape a sentence, and format text between backticks as code."""
-    from markupsafe import Markup  # noqa: PLC0415  comes with jinja2
+    from markupsafe import Markup
 
     parts = re.split(r"`([^`]+)`", sentence)
     return Markup().join(
@@ -50,7 +50,7 @@ def _with_code(sentence: str) -> Markup:
 
 def _with_whole_arrows(sentence: str) -> Markup:
     """Escape a sentence, and keep the browser from breaking a line inside `->`."""
-    from markupsafe import Markup  # noqa: PLC0415  comes with jinja2
+    from markupsafe import Markup
 
     return Markup('<span class="arrow">-&gt;</span>').join(sentence.split("->"))
 

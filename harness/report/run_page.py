@@ -318,9 +318,9 @@ def _diagrams(
     """Return the message diagrams of an invalid simulated run, or else the reason why there are none."""
     if not is_simulated(spec.on) or verdict["valid"] is not False or outcome is None:
         return {}
-    from ..simulation.check_case import assess  # noqa: PLC0415  only simulated runs need it
-    from ..simulation.simulate import simulate  # noqa: PLC0415  as above
-    from .spacetime.diagram import render_close_up, render_lamport  # noqa: PLC0415  as above
+    from ..simulation.check_case import assess
+    from ..simulation.simulate import simulate
+    from .spacetime.diagram import render_close_up, render_lamport
 
     try:
         again = simulate(spec, resolved, trace=True)

@@ -85,7 +85,7 @@ def _wrapped(text: str, width: int, initial_indent: str = "", **options: Any) ->
     """Break a printable text into lines, as `textwrap.wrap` does."""
     if len(initial_indent) + len(text) <= width:
         return [initial_indent + text.rstrip()] if text.strip() else []
-    import textwrap  # noqa: PLC0415  it is slow to import, and a valid verdict has short lines
+    import textwrap
 
     return textwrap.wrap(text, width, initial_indent=initial_indent, **options)
 

@@ -63,7 +63,7 @@ def render_verdict(
     tested = [*what_was_tested(verdict, width, verbose=verbose), *limits(verdict, width, verbose=verbose)]
     measured: list[str] = []
     if verbose:
-        from .measurements import measurement_lines  # noqa: PLC0415 - a plain check starts sooner without it
+        from .measurements import measurement_lines
 
         measured += measurement_lines(verdict.get("measurements") or {}, width)
     after = [measured, list(_commands(verdict))]
@@ -72,7 +72,7 @@ def render_verdict(
         return joined([[*head, *indented(tested)], *after])
     if verbose:
         return joined([*every_violation(verdict, head, width), tested, *after])
-    from .witness.view import clearest_first  # noqa: PLC0415  keeps a valid check fast
+    from .witness.view import clearest_first
 
     first, violations = violations[0], clearest_first(violations)
     if violations[0] is not first:
@@ -111,8 +111,8 @@ def with_witness(
     title: str = "",
 ) -> str:
     """Return a headline, a violation's witness and further sections, in `MAX_LINES` if that can be done."""
-    from .witness.text import render_witness  # noqa: PLC0415  as above
-    from .witness.view import witness_of  # noqa: PLC0415  as above
+    from .witness.text import render_witness
+    from .witness.view import witness_of
 
     witness = witness_of(violation, context)
     is_in_heading = "".join(witness.summary.split()) in "".join("".join(head).split())
@@ -142,7 +142,7 @@ def _trial(context: Mapping[str, Any] | None, width: int) -> list[list[str]]:
     """Return sections with the fault and the messages of a run's trial, if it had one."""
     if "trial" not in (context or {}):
         return []
-    from .. import parts  # noqa: PLC0415  as above
+    from .. import parts
 
     race = parts.race_of(context)
     assert race is not None
@@ -175,7 +175,7 @@ def _crash_and_more(verdict: Mapping[str, Any]) -> str:
     kinds = {violation.get("kind") for violation in verdict.get("violations", ())}
     if "run" not in verdict or "CRASH" not in kinds or len(kinds) == 1:
         return ""
-    from ..findings.fingerprint import OUTAGES, title_of_run  # noqa: PLC0415  keeps a check fast
+    from ..findings.fingerprint import OUTAGES, title_of_run
 
     return f"{title_of_run(verdict['violations'])}. " if kinds - {"CRASH", *OUTAGES} else ""
 
@@ -209,8 +209,8 @@ def legend(kinds: Iterable[str], width: int) -> list[str]:
 
 def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int) -> Iterator[list[str]]:
     """Yield the headline, the whole witness of the first violation of each kind, and a list of the others."""
-    from .witness.text import render_witness  # noqa: PLC0415  as above
-    from .witness.view import witness_of  # noqa: PLC0415  as above
+    from .witness.text import render_witness
+    from .witness.view import witness_of
 
     violations = verdict["violations"]
     firsts = list({each.get("kind"): each for each in reversed(violations)}.values())
@@ -289,7 +289,7 @@ def _with_reach(
     sentence: str, summary: str, verdict: Mapping[str, Any], width: int, *, verbose: bool
 ) -> list[str]:
     """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
-    from .tested import exposure_in_words, fault_lines, not_tested_in_words  # noqa: PLC0415  only for runs
+    from .tested import exposure_in_words, fault_lines, not_tested_in_words
 
     coverage, faults, left_out = verdict.get("coverage") or {}, verdict["context"]["faults"], ""
     if verdict["valid"] is True and "exposure" in coverage:
@@ -312,7 +312,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
             yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
     gates = verdict.get("gates", ())
     if gates:
-        from .sanity_checks import availability_limit, observed_text  # noqa: PLC0415  only runs have any
+        from .sanity_checks import availability_limit, observed_text
     for gate in gates if everything else ():
         if not gate.get("held"):
             observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
@@ -327,7 +327,7 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
     score = verdict.get("sensitivity")
     asked = verbose or "file" in verdict
     if score and (asked or (verdict["valid"] is True and (score["share"] or 0.0) < LOW_SENSITIVITY_SHARE)):
-        from .measurements import sensitivity_lines  # noqa: PLC0415 - a plain check starts sooner without it
+        from .measurements import sensitivity_lines
 
         yield from sensitivity_lines(score, width, details=asked)
     yield from _remarks(verdict, width, verbose=verbose)

@@ -81,7 +81,7 @@ class SteppedNodes:
 
     def supplies(self, launches: Mapping[str, Launch]) -> Supplies:
         """Return what remote hosts need for these launches."""
-        from ..backends.hosts.supplies import supplies_of_nodes  # noqa: PLC0415  simulations don't need it
+        from ..backends.hosts.supplies import supplies_of_nodes
 
         return supplies_of_nodes(self.resolved.system, self.resolved.classes, launches)
 
@@ -92,7 +92,7 @@ class SteppedNodes:
 
     def setup(self, placement: Placement) -> Setup:
         """Return what a cluster at that place runs."""
-        from ..backends.process_cluster import stepped  # noqa: PLC0415  simulations don't need it
+        from ..backends.process_cluster import stepped
 
         del placement
         resolved, spec = self.resolved, self.spec
@@ -152,7 +152,7 @@ def cluster_for(
     resolved: Resolved, spec: RunSpec, directory: Path, more: Collection[str] = ()
 ) -> ProcessCluster:
     """Return the cluster of a checked run. `directory` gets the nodes' files; `more` are further needs."""
-    from ..backends.process_cluster import ProcessCluster  # noqa: PLC0415  as above
+    from ..backends.process_cluster import ProcessCluster
 
     needs = {*capabilities_for(spec.plan, resolved.faults), *more}
     for entry in spec.plan.faults:
@@ -185,10 +185,10 @@ def may_mount(system: type[System], spec: RunSpec) -> bool:
 
 
 def _placement(spec: RunSpec, run: str, addresses: Mapping[str, str] | None) -> Placement:
-    from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
-    from ..backends.hosts.ssh import reach, reach_for_each  # noqa: PLC0415  as above
-    from ..backends.local.placement import Local  # noqa: PLC0415  as above
-    from ..backends.netns.placement import Namespaces, on_loopback  # noqa: PLC0415  as above
+    from ..backends.hosts.placement import Hosts
+    from ..backends.hosts.ssh import reach, reach_for_each
+    from ..backends.local.placement import Local
+    from ..backends.netns.placement import Namespaces, on_loopback
 
     if has(spec.on, REMOTE):  # runs of two stores may have one name, and share hosts
         logins = reach(spec.hosts) if addresses is None else reach_for_each(spec.names, spec.hosts)

@@ -78,7 +78,7 @@ class UndoRecord:
 
     def claim(self) -> bool:
         """Take the lock, and return whether it was free. Raises OSError if the folder can't be written."""
-        import fcntl  # noqa: PLC0415  Windows lacks it, and can report on a witness of `splitbrain sql`
+        import fcntl  # Windows lacks it, and can report on a witness of `splitbrain sql`
 
         undo_folder().mkdir(0o700, parents=True, exist_ok=True)
         lock = self._path.with_suffix(".lock").open("ab")

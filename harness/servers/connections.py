@@ -105,7 +105,7 @@ _current: ContextVar[Connections | None] = ContextVar("connections", default=Non
 
 def watch_connections() -> None:
     """Tell each session of the connections and writes that are made for it. It can't be undone."""
-    import ssl  # noqa: PLC0415  only the client process needs it
+    import ssl
 
     sys.addaudithook(_audit)
     # Python has no audit event for these.

@@ -68,7 +68,7 @@ class Roles(SteppedNodes):
         return {name: address for name, role, _ in self.spec.members if (address := roles[role].address)}
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
-        from .described import Described  # noqa: PLC0415  it imports an HTTP client
+        from .described import Described
 
         system, spec, workload = self.system, self.spec, self.resolved.workload
         check_backend(system, spec.on)
@@ -109,8 +109,8 @@ class Roles(SteppedNodes):
         return spec, files
 
     def setup(self, placement: Placement) -> Setup:
-        from ..backends.hosts.placement import Hosts  # noqa: PLC0415  simulations don't need these
-        from ..backends.parts import Setup  # noqa: PLC0415  as above
+        from ..backends.hosts.placement import Hosts
+        from ..backends.parts import Setup
 
         assert isinstance(placement, Hosts)
         deployment = self._deployment({node: placement.place_for(node) for node in self.spec.names})
@@ -119,12 +119,12 @@ class Roles(SteppedNodes):
         return Setup(describe(self.system, deployment), clients, registry.Shipment("", None), config)
 
     def supplies(self, launches: Mapping[str, Launch]) -> Supplies:
-        from .shipping import supplies_of_servers  # noqa: PLC0415  as above
+        from .shipping import supplies_of_servers
 
         return supplies_of_servers(self.system, launches)
 
     def program_check(self, cluster: ProcessCluster) -> Callable[[], str]:
-        from .built_programs import BuiltPrograms  # noqa: PLC0415  as above
+        from .built_programs import BuiltPrograms
 
         if "built-program-ran" in self.system.skipped_gates:
             return super().program_check(cluster)
@@ -158,7 +158,7 @@ def servers_may_mount(system: type[System], spec: RunSpec) -> bool:
     Of other hosts that is not known before the run. Without root, only `--on netns` is sure to have the
     namespace that it needs.
     """
-    from ..agent.disk.mounts import device_problem  # noqa: PLC0415  only servers need it
+    from ..agent.disk.mounts import device_problem
 
     is_root = has(spec.on, NAMESPACES) or (not has(spec.on, REMOTE) and os.geteuid() == 0)
     return role_source(system).may_mount_unasked and is_root and device_problem() is None

@@ -163,7 +163,7 @@ class Image:
         Raises:
             UsageError: that failed.
         """
-        import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+        import fcntl
 
         work = self.folder.with_suffix(".partial")
         try:

@@ -39,7 +39,7 @@ class RoleSource(DeclaredRoles):
 
     def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:  # noqa: ARG002  as above
         """Return the clients of a run with these options of its workload."""
-        from .clients import AdapterClients  # noqa: PLC0415  simulations don't need it
+        from .clients import AdapterClients
 
         return AdapterClients(self.system, deployment)
 
@@ -50,13 +50,13 @@ class ProjectRoles(RoleSource):
     may_mount_unasked = False
 
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
-        from .compose.system import pin_project  # noqa: PLC0415  few systems need it
+        from .compose.system import pin_project
 
         check_backend(self.system, on or NETNS)  # before anything is built
         return {COMPOSE: pin_project(self.system, settings)[COMPOSE]}
 
     def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
-        from .compose.system import with_services  # noqa: PLC0415  as above
+        from .compose.system import with_services
 
         return with_services(self.system, settings, roles)
 
@@ -78,7 +78,7 @@ class ProjectWithoutAdapter(ProjectRoles):
     def defaults(
         self, workload: str, members: Sequence[Any], settings: Mapping[str, Any], seed: int
     ) -> dict[str, Any]:
-        from .compose.system import load_options  # noqa: PLC0415  as above
+        from .compose.system import load_options
 
         return load_options(self.system, workload, members, {**self.system.settings, **settings}, seed)
 
@@ -89,7 +89,7 @@ class EndpointRoles(RoleSource):
     may_mount_unasked = False
 
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
-        from ..running.settings import pinned  # noqa: PLC0415  few runs need it
+        from ..running.settings import pinned
 
         if not issubclass(self.system, Servers) or compose_files(self.system):
             raise UsageError(
@@ -101,7 +101,7 @@ class EndpointRoles(RoleSource):
         return pinned(settings)
 
     def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
-        from ..running.system import as_running_system  # noqa: PLC0415  as above
+        from ..running.system import as_running_system
 
         del roles
         return as_running_system(self.system, settings)
@@ -111,7 +111,7 @@ class EndpointRoles(RoleSource):
             check_methods(self.system, workload, functions, needed=("connect",))
 
     def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
-        from ..running.clients import RunningClients, RunningLoad  # noqa: PLC0415  as above
+        from ..running.clients import RunningClients, RunningLoad
 
         if deployment.workload != "load":
             return RunningClients(self.system, deployment)
@@ -125,7 +125,7 @@ def role_source(system: type, settings: Collection[str] = ()) -> RoleSource:
         return EndpointRoles(system)
     if not compose_files(system):
         return RoleSource(system)
-    from .compose.system import Project  # noqa: PLC0415  as above
+    from .compose.system import Project
 
     if issubclass(system, Project):
         return ProjectWithoutAdapter(system)

@@ -68,13 +68,13 @@ class Caller:
         return self._await(result) if hasattr(result, "__await__") else result
 
     def _await(self, result: Awaitable[Any]) -> Any:
-        import asyncio  # noqa: PLC0415  most adapters don't need it, and it takes 40 ms
+        import asyncio
 
         return self.submit(asyncio.wait_for(result, self.timeout)).result()
 
     def submit(self, coroutine: Coroutine[Any, Any, Any]) -> Future[Any]:
         """Start a coroutine on the event loop, without a timeout."""
-        import asyncio  # noqa: PLC0415  as above
+        import asyncio
 
         if self._loop is None:
             self._loop = asyncio.new_event_loop()
@@ -88,7 +88,7 @@ class Caller:
 
 
 def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
-    import asyncio  # noqa: PLC0415  as above
+    import asyncio
 
     claim_thread()
     with asyncio.Runner(loop_factory=lambda: loop) as runner:  # which cancels the tasks that are left

@@ -57,7 +57,7 @@ class RunDirectory:
     def is_going_on(self) -> bool:
         """Return whether a process on this machine is still executing the run."""
         try:
-            import fcntl  # noqa: PLC0415  only Unix has it, and only there can a run go on
+            import fcntl
 
             descriptor = os.open(self.path, os.O_RDONLY)
         except (ImportError, OSError):
@@ -190,7 +190,7 @@ def withdraw(directory: RunDirectory) -> None:
 
 def locked(path: Path) -> contextlib.ExitStack:
     """Lock a directory until the returned stack is closed, if the file system has locks."""
-    import fcntl  # noqa: PLC0415  stored runs are also read where there is none
+    import fcntl
 
     lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)
     lock.callback(os.close, descriptor)

@@ -146,7 +146,7 @@ class _Fork:
 @contextmanager
 def _lock_to_pass_on(store: Path) -> Iterator[list[int]]:
     """Lock a store for a child. If we are killed, the lock tells others that the child still works there."""
-    import fcntl  # noqa: PLC0415  only Unix has it
+    import fcntl
 
     descriptors = []
     with suppress(OSError):  # the command says why it can't use its store

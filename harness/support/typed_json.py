@@ -151,7 +151,7 @@ def parse_toml(text: str, path: Path) -> dict[str, Any]:
     Raises:
         UsageError: it is no TOML; the sentence begins with file, line and column.
     """
-    import tomllib  # noqa: PLC0415  most commands read no TOML
+    import tomllib
 
     if _LONG_KEY.search(text):  # the parser needs quadratic time and memory for it
         raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.")

@@ -66,7 +66,7 @@ def deployer(tmp_path: Path) -> Callable[..., Deployment]:
 
     def deployer(tested: type[System] | str, **options: Any) -> Deployment:
         __tracebackhide__ = True
-        from .deploying import deploy  # noqa: PLC0415  pytest's start pays for nothing
+        from .deploying import deploy
 
         return deploy(tested, **{"directory": tmp_path, **options})
 

@@ -29,7 +29,7 @@ class Simulator:
         The command line's number of seeds wins over that of the call, which wins over the ini file's.
         """
         __tracebackhide__ = True
-        from .simulating import simulate  # noqa: PLC0415  pytest's start pays for nothing
+        from .simulating import simulate
 
         if self.seeds is not None:
             options["seeds"] = self.seeds
@@ -41,6 +41,6 @@ class Simulator:
     def replay(self, path: Path | str, *arguments: Any, **options: Any) -> Replayed:
         """Replay a file; the options are those of `splitbrain.testing.replay`."""
         __tracebackhide__ = True
-        from .replaying import replay  # noqa: PLC0415  as above
+        from .replaying import replay
 
         return replay(path, *arguments, **options)

@@ -74,7 +74,7 @@ def is_ours(fields: Mapping[str, Any]) -> bool:
     has_our_type = fields["type"] in ("invoke", "ok", "fail", "info") or not isinstance(fields["type"], str)
     if has_our_type and fields.keys() <= NATIVE_FIELDS:
         return True
-    from ..dialects import vocabulary  # noqa: PLC0415 - only for other entries
+    from ..dialects import vocabulary
 
     if "f" not in fields and any(
         vocabulary.FUNCTION.exactly(str(name)) for name in fields.keys() - NATIVE_FIELDS

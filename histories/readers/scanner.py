@@ -213,8 +213,8 @@ class _Scanner:
                 return parse_object(text, "", 0)
             except HistoryError as error:
                 raise _GiveUp from error
-        from .edn import parse_forms  # noqa: PLC0415 - its patterns take milliseconds to compile
-        from .edn_values import MapKeys  # noqa: PLC0415 - as above
+        from .edn import parse_forms
+        from .edn_values import MapKeys
 
         self._map_keys = self._map_keys or MapKeys()
         match parse_forms(text.decode(), self._map_keys):

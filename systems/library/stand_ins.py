@@ -222,7 +222,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     """Report the files that are opened past the stand-ins, such as by `io.FileIO`."""
     if event == "sqlite3.connect":
         with suspended():
-            from .sqlite import connecting  # noqa: PLC0415  a Python may lack sqlite3
+            from .sqlite import connecting
 
         connecting(is_simulated=current.node is not None)
     if event not in ("open", "os.rename") or (node := current.node) is None:

@@ -91,7 +91,7 @@ def load_system(name: str) -> type[System]:
     if not source or not attribute:
         raise ConfigError(f"The system {name!r} is not of the form module:Class.")
     if attribute == "lockstep" and "/" in source:
-        from ..lockstep.executable import system_for  # noqa: PLC0415  few nodes are such programs
+        from ..lockstep.executable import system_for
 
         return system_for(Path(source))
     try:

@@ -87,7 +87,7 @@ class ProgramNode(Library):
 
     def launch(self, config: Config, disk: Path) -> int:
         """Start the program as a child. Return the descriptor that its answers come on."""
-        from .child import Child, real_hosts  # noqa: PLC0415  the simulator needs none of it
+        from .child import Child, real_hosts
 
         self.hosts, self.__real_folder = real_hosts(config), disk / "files"
         self.__real_folder.mkdir(exist_ok=True)
@@ -121,7 +121,7 @@ class ProgramNode(Library):
         if self.__child is not None:
             return
         with stand_ins.suspended():  # an import may draw random numbers
-            from .process import Process  # noqa: PLC0415  a real node needs no greenlet
+            from .process import Process
 
         def main() -> None:
             for folder in self.source_folders():
@@ -173,7 +173,7 @@ class ProgramNode(Library):
 
     def file_written_in_c(self, name: str) -> None:
         if self.__process is not None and not self.__process.scheduler.killed:
-            from .refusals import refuse  # noqa: PLC0415  a real node needs no greenlet
+            from .refusals import refuse
 
             refuse(f"storage in C, which wrote {name}")
 

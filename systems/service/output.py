@@ -70,7 +70,7 @@ class Output:
 
     def _log(self, text: Callable[[], str]) -> None:
         """Log a text whose making may run the program's code. That takes no time, so logs change no run."""
-        from .threads import suspended  # noqa: PLC0415  a real node needs no greenlet
+        from .threads import suspended
 
         scheduler = self._process.scheduler
         ticks = scheduler.ticks

@@ -3,7 +3,7 @@
 import json
 import subprocess
 import sys
-import tomllib
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -24,9 +24,10 @@ def packages_in_the_tree():
             yield ".".join([name, *inner])
 
 
-def test_every_package_in_the_tree_is_listed_for_packaging_and_no_other():
-    listed = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["packages"]
-    assert sorted(listed) == sorted(packages_in_the_tree())
+def test_every_package_in_the_tree_is_installed():
+    installed = Path(find_spec("splitbrain").origin).parents[1]
+    found = [marker.parent.relative_to(installed) for marker in installed.glob("splitbrain/**/__init__.py")]
+    assert sorted(".".join(folder.parts) for folder in found) == sorted(packages_in_the_tree())
 
 
 def modules_imported_by(arguments):

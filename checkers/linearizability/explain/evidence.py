@@ -225,7 +225,7 @@ def witness_graph(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
     word, such as "real-time", and joins several reasons with "+". Its `text` gives the reason as a sentence.
     Edges with `on_cycle` form a cycle, which proves that no order is possible.
     """
-    import networkx as nx  # noqa: PLC0415 - 0.1 s that only pictures need
+    import networkx as nx
 
     graph: nx.DiGraph[int] = nx.DiGraph(key=evidence.get("key"))
     for operation in evidence.get("operations", ()):

@@ -46,8 +46,8 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
 
 def is_verified(certificate: Mapping[str, Any], history: History, budget: Budget) -> bool | None:
     """Return whether the verifier confirms a data type's own argument; None if it can't tell."""
-    from ...verifier import verify  # noqa: PLC0415 - few violations need it
-    from ...verifier.models import MODELS  # noqa: PLC0415 - as above
+    from ...verifier import verify
+    from ...verifier.models import MODELS
 
     if certificate["model"] not in MODELS:
         return None

@@ -113,7 +113,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 def _of_unequal_amounts(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None:
     if len(calls.kinds) < UNEQUAL_MIN_CALLS:
         return None
-    from .unequal_counters import find_order  # noqa: PLC0415  most counters have equal amounts
+    from .unequal_counters import find_order
 
     return find_order(calls, kinds, watch)
 

@@ -61,7 +61,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     outcome = _of_unique_values(calls, kinds, watch)
     if not isinstance(outcome, Undecided):
         return outcome
-    from . import lost_values  # noqa: PLC0415 - most queues are decided by now
+    from . import lost_values
 
     return lost_values.refute(PriorityQueue(), calls, kinds, watch) or outcome
 

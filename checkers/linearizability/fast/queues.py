@@ -60,7 +60,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
         return outcome
-    from . import lost_values, repeated_queues  # noqa: PLC0415 - most values are unique
+    from . import lost_values, repeated_queues
 
     return lost_values.refute(FifoQueue(), calls, kinds, watch) or repeated_queues.decide(calls, kinds, watch)
 

@@ -142,7 +142,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None =
         return order
     complete: Sequence[int] | None = plain(order) if isinstance(calls.kinds, list) else order
     if observers:
-        from .observers import insert_observers  # noqa: PLC0415 - only a failed cas needs it
+        from .observers import insert_observers
 
         complete = insert_observers(calls, kinds, plain(order), observers, watch)
     if complete is None:

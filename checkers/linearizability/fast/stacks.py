@@ -77,7 +77,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
     outcome = settled(contents, _solve, watch) if isinstance(contents, Contents) else contents
     if not isinstance(outcome, Undecided):
         return outcome
-    from . import lost_values, repeated_stacks  # noqa: PLC0415 - most values are unique
+    from . import lost_values, repeated_stacks
 
     return lost_values.refute(Stack(), calls, kinds, watch) or repeated_stacks.decide(calls, kinds, watch)
 

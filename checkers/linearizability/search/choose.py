@@ -129,7 +129,7 @@ class Searches:
         )
         if self.is_refuted or (is_easy and not steps):  # the walk goes first
             return None
-        from . import optimistic  # noqa: PLC0415 - registers rarely need it
+        from . import optimistic
 
         if not optimistic.is_worth_trying(self.budget):
             return None
@@ -154,7 +154,7 @@ class Searches:
 
     def if_frozen(self, passed: int) -> Decided | None:
         """Try to refute the key where the optimistic search seems stuck, if the state stands still there."""
-        from .near_dead_end import refute_if_frozen  # noqa: PLC0415 - a valid history rarely needs it
+        from .near_dead_end import refute_if_frozen
 
         return refute_if_frozen(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
@@ -163,7 +163,7 @@ class Searches:
         if passed == self.dead_end:
             return None
         self.dead_end = passed
-        from .near_dead_end import refute  # noqa: PLC0415 - a valid history rarely needs it
+        from .near_dead_end import refute
 
         return refute(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
@@ -204,7 +204,7 @@ class Searches:
 
     def attempt(self, algorithm: str, configurations_visited: int) -> Decided | None:
         """Run an algorithm with a configuration limit; None if it needs more and there is budget left."""
-        from . import configuration_graph, depth_first  # noqa: PLC0415 - often the compiled search is enough
+        from . import configuration_graph, depth_first
 
         if algorithm == DEPTH_FIRST and self.optimistic is not None:
             return None  # the optimistic search finds the same orders sooner
@@ -223,7 +223,7 @@ class Searches:
 
     def by_prices(self) -> Decided | None:
         """Decide by pricing crashed calls; None if the model reaches too many states for it."""
-        from .lagrangian import pricing  # noqa: PLC0415 - only crashed calls need it
+        from .lagrangian import pricing
 
         most = PRICING_TURN_FACTOR * self.before_pricing
         if self.optimistic is None:

@@ -30,7 +30,7 @@ class StruckFolders:
 
     def save(self, pid: int) -> bool:
         """Archive the folder of a dead server, and return whether that worked. The oldest may have to go."""
-        import resource  # noqa: PLC0415  only Unix has it, and reports import this module
+        import resource
 
         if self._gave_up:
             return False

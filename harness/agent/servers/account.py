@@ -28,7 +28,7 @@ class Account:
     """
 
     def __init__(self, name: str | None, *, keeps_owner: bool = False) -> None:
-        import pwd  # noqa: PLC0415  only Unix has it, and reports import this module
+        import pwd
 
         self._ids: tuple[int, int] | None = None
         self._mapped = False

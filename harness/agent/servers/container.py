@@ -156,7 +156,7 @@ class Container:
 
     def _volume(self, mount: Mapping[str, Any]) -> Path:
         """Return a volume. If it is empty, it first gets what the image has in its place, as in Docker."""
-        import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+        import fcntl
 
         parent = Path(self._config["folder"])
         if mount.get("holder"):
@@ -267,7 +267,7 @@ def _is_ours_to_give(capability: str) -> bool:
 
 def _limit(name: str, soft: int, hard: int) -> dict[str, Any]:
     """Return a limit, lowered to our own, which we may not be able to raise. -1 is none."""
-    import resource  # noqa: PLC0415  only Unix has it, and reports import this module
+    import resource
 
     ours = resource.getrlimit(getattr(resource, f"RLIMIT_{name.upper()}"))[1]
     soft, hard = (min(value % (1 << 64), ours % (1 << 64)) for value in (soft, hard))

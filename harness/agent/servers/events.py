@@ -178,7 +178,7 @@ class Events:
 
 def _has_no_writer(file: _File) -> bool:
     """Ask for a read lease, which Linux grants only on a file that nobody has open for writing."""
-    import fcntl  # noqa: PLC0415  only Unix has it, and reports import this module
+    import fcntl
 
     try:
         fcntl.fcntl(file.descriptor, fcntl.F_SETLEASE, fcntl.F_RDLCK)

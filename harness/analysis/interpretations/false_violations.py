@@ -125,7 +125,7 @@ def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterato
     if is_for_knossos and options != lenient and _may_rest_on_nil(invalid, case):
         yield Alternative(KNOSSOS, [case._replace(options=lenient)], only_remarks=True)
     if not options.states_model and case.model.name in ("fifo-queue", "queue"):
-        from ...plugins import registry  # noqa: PLC0415  only for such files
+        from ...plugins import registry
 
         total_queue = registry.find("models", "total-queue").make()
         as_jobs = case._replace(model=total_queue, history=history_for(total_queue, case.history))

@@ -109,7 +109,7 @@ def _not_understood(history: History, required: Sequence[Question]) -> str:
 def _other_readings(
     log: Log, stated: CheckOptions, prepare: Prepare, first: CheckResult, case: HistoryToDecide
 ) -> Iterator[Alternative]:
-    from .false_violations import of_the_table  # noqa: PLC0415  only for logs with open fields
+    from .false_violations import of_the_table
 
     for answers in _combinations(log.questions, first):
         choice = Choice.of_all(each.choice for each in answers)

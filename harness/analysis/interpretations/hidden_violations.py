@@ -52,7 +52,7 @@ def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
     Raises:
         HistoryError: they contradict themselves.
     """
-    from splitbrain.histories.time_order import by_time  # noqa: PLC0415  most files are in order
+    from splitbrain.histories.time_order import by_time
 
     return case._replace(history=by_time(case.history))
 
@@ -85,7 +85,7 @@ def _failed_reads(case: HistoryToDecide) -> Iterator[Alternative]:
         and re.search(ABSENT, error, re.IGNORECASE)
     }
     if absent:
-        from .values import as_reads_of_null  # noqa: PLC0415  only for such files
+        from .values import as_reads_of_null
 
         error = next(iter(absent.values()))
         yield Alternative(

@@ -54,7 +54,7 @@ def _starts_over(history: History) -> bool:
 
 def is_out_of_order(history: History) -> bool:
     """Return whether every event has a time stamp, and some line has an earlier one than the line before."""
-    from splitbrain.histories.event_times import goes_back  # noqa: PLC0415  only for invalid histories
+    from splitbrain.histories.event_times import goes_back
 
     return goes_back(history.invoke, history.complete, history.time, history.end_time)
 
@@ -172,7 +172,7 @@ def by_several_clocks(history: History) -> History:
     Raises:
         HistoryError: a time stamp is missing, or an operation ends before it begins.
     """
-    from splitbrain.histories.time_order import by_time  # noqa: PLC0415  most files are in order
+    from splitbrain.histories.time_order import by_time
 
     apart = 2 * max((early for _, early in _early_reads(history)), default=0)
     ends = (

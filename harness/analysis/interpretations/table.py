@@ -231,7 +231,7 @@ def _other_model(case: HistoryToDecide) -> Proposal | None:
     guessed, history = case.model, case.history
     if case.options.states_model or not guessed.alike:
         return None
-    from ...plugins import registry  # noqa: PLC0415  few models are like another
+    from ...plugins import registry
 
     similar_model: Model = registry.find("models", guessed.alike[0]).make()
     names = dict(zip(guessed.functions, similar_model.functions, strict=False))

@@ -66,7 +66,7 @@ class Logins:
     @cached_property
     def python(self) -> Future[PortablePython]:
         """Our Python, for hosts without one. A thread packs it, since other hosts don't wait that long."""
-        from .portable_python import portable_python  # noqa: PLC0415  most hosts have their own
+        from .portable_python import portable_python
 
         packer = ThreadPoolExecutor(1)
         packed = packer.submit(portable_python)

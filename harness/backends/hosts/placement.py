@@ -87,7 +87,7 @@ class Hosts(Placement):
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
         cluster = self.cluster
         if self.supplies is not None:
-            from .supplier import Supplier  # noqa: PLC0415  hosts that are made of this machine need none
+            from .supplier import Supplier
 
             self._supplier = Supplier(self.supplies, self.homes, cluster.needs)
         self._logins = Logins(

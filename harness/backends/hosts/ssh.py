@@ -103,8 +103,8 @@ def _transport(config: SshConfig) -> Transport:
     via = config.named.via
     if via == "openssh":
         return OpenSsh(config)
-    from .paramiko_login import logs_in_otherwise, unsupported  # noqa: PLC0415  takes 0.3 s
-    from .paramiko_transport import ParamikoTransport  # noqa: PLC0415  as above
+    from .paramiko_login import logs_in_otherwise, unsupported
+    from .paramiko_transport import ParamikoTransport
 
     lacking = unsupported(config)
     if via is None and (lacking or logs_in_otherwise(config)):

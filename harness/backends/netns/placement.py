@@ -57,7 +57,7 @@ class Namespaces(Hosts):
                 self._serve_names(node, names)
 
     def _serve_names(self, node: str, names: Mapping[str, Sequence[str]]) -> None:
-        from .names import NameServer  # noqa: PLC0415  only compose projects need the library
+        from .names import NameServer
 
         with self._network.inside(node):
             server = NameServer(names, self._network.addresses, self._has_name)

@@ -177,8 +177,8 @@ def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tupl
 
 def _built_in_adapter(system: str) -> Path | None:
     """Return the source of an adapter of ours, without importing its client library."""
-    from importlib.metadata import entry_points  # noqa: PLC0415  slow to import
-    from importlib.util import find_spec  # noqa: PLC0415  as above
+    from importlib.metadata import entry_points
+    from importlib.util import find_spec
 
     found = next(
         (find_spec(point.module) for point in entry_points(group="splitbrain.servers", name=system)), None

@@ -217,7 +217,7 @@ def _details(witness: WitnessView, width: int, log_lines: int | None) -> Iterato
         if len(lines) == 1:
             yield from wrap(text, width, f"{name}: ", GAP)
             continue
-        from ...agent.exits import begins_with_cause  # noqa: PLC0415  only a node's log has several lines
+        from ...agent.exits import begins_with_cause
 
         part = "beginning" if begins_with_cause(lines) else "end"
         count = log_lines or len(lines)

@@ -124,7 +124,7 @@ class WitnessView(NamedTuple):
         Each operation has its `event` and its `role`: stuck, cycle or plain. The graph's `cycle` has the
         edges that contradict each other, by their numbers in the list beside a picture.
         """
-        from splitbrain.checkers.linearizability.explain.evidence import witness_graph  # noqa: PLC0415  only for pictures
+        from splitbrain.checkers.linearizability.explain.evidence import witness_graph
 
         operations = [{"position": each.position, "event": each} for each in self.operations]
         edges, cycle = (

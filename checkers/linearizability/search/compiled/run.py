@@ -99,7 +99,7 @@ class CompiledWalk:
 
     def greedy(self) -> Greedy:
         """Return a greedy search of the same key. It reads only the tables in the core."""
-        from .greedy import Greedy  # noqa: PLC0415 - most histories don't need it
+        from .greedy import Greedy
 
         return Greedy(self.problem, self.core, self.initial, len(self.states))
 

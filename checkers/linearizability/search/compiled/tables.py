@@ -104,7 +104,7 @@ def _accesses(calls: Calls, kinds: Kinds, present: Sequence[int]) -> Tables:
 
 def _with_appends(calls: Calls, kinds: Kinds, present: Sequence[int], budget: Budget) -> Tables | None:
     """Describe the calls of a store's key, of which all but the appends are accesses."""
-    from .strings import HIDDEN, Strings  # noqa: PLC0415 - only appends need it
+    from .strings import HIDDEN, Strings
 
     reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
     accesses = {kind: (reads[kind], writes[kind], differs[kind]) for kind in present if kinds.flat[kind]}
