@@ -16,7 +16,9 @@ if TYPE_CHECKING:
 
 # The nodes' runtime has these too, but importing it would take a third of the time in which a disk starts.
 READ, WRITE = selectors.EVENT_READ, selectors.EVENT_WRITE
-CHUNK_BYTES = 256 * 1024
+CHUNK_BYTES = 64 * 1024
+"""What a pipe holds. A larger buffer would be mapped and unmapped for each read."""
+_encode = json.JSONEncoder(separators=(",", ":")).encode
 
 
 class JsonPipe:
@@ -48,7 +50,7 @@ class JsonPipe:
 
     def write(self, message: dict[str, Any]) -> None:
         """Send one object; silently nothing once the other side is gone, which `on_end` reports."""
-        self.send(json.dumps(message, separators=(",", ":")).encode() + b"\n")
+        self.send(_encode(message).encode() + b"\n")
 
     def send(self, data: bytes) -> None:
         """Send bytes as they are."""
@@ -125,7 +127,7 @@ class JsonPipe:
 
 def _parse_line(line: bytes) -> dict[str, Any]:
     try:
-        value = json.loads(line)
+        value = json.loads(line.decode("utf-8", "surrogatepass"))
     except ValueError:
         value = None
     return value if isinstance(value, dict) else {"garbage": line.decode("utf-8", "replace")}

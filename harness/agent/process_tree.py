@@ -12,6 +12,7 @@ take `unblock`, which makes the disk answer, and call it once the signals are se
 from __future__ import annotations
 
 import ctypes
+import io
 import os
 import signal
 import time
@@ -54,9 +55,9 @@ def descendants(root: int) -> list[int]:
     """Return the descendants of a process, parents first. Without /proc there are none."""
     children = defaultdict(list)
     with suppress(OSError):
-        for entry in Path("/proc").iterdir():
-            if entry.name.isdecimal() and (fields := _stat(entry)):
-                children[int(fields[1])].append(int(entry.name))
+        for name in os.listdir("/proc"):  # noqa: PTH208  making the paths would take most of the time
+            if name.isdecimal() and (fields := _stat(f"/proc/{name}")):
+                children[int(fields[1])].append(int(name))
     found = list(children[root])
     for pid in found:
         found.extend(children[pid])
@@ -187,9 +188,10 @@ def _states(pid: int) -> set[str]:
         return set()
 
 
-def _stat(entry: Path) -> list[str]:
+def _stat(entry: Path | str) -> list[str]:
     """Return the fields after a process's name: state, parent and so on. Nothing if it is gone."""
     try:
-        return (entry / "stat").read_bytes().rpartition(b")")[2].decode().split(maxsplit=2)
+        with io.FileIO(f"{entry}/stat") as file:
+            return file.readall().rpartition(b")")[2].decode().split(maxsplit=2)
     except OSError:
         return []

@@ -29,13 +29,15 @@ class LeanSession(requests.Session):
         """Post as `requests` does, with its exceptions."""
         if (
             arguments
-            or options.keys() != {"json", "timeout"}
+            or options.keys() - {"data"} != {"json", "timeout"}
+            or not isinstance(options.get("data"), str | None)
             or options["timeout"] != self._connection.timeout
         ):
             return super().post(url, *arguments, **options)
         response = requests.Response()
         try:
-            self._connection.request("POST", urlsplit(url).path, json.dumps(options["json"]).encode())
+            body = options.get("data") or json.dumps(options["json"])
+            self._connection.request("POST", urlsplit(url).path, body.encode())
             with self._connection.getresponse() as answer:
                 vars(response).update(
                     status_code=answer.status, reason=answer.reason, encoding="utf-8", _content=answer.read()

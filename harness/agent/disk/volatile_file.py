@@ -16,6 +16,7 @@ That is all that POSIX promises. ext4 as mounted by default keeps more: it write
 
 from __future__ import annotations
 
+import errno
 import os
 import time
 from bisect import bisect_right
@@ -115,13 +116,23 @@ class VolatileFile:
     def resize(self, size: int) -> None:
         old_size = self.size
         excess = max(0, old_size - size)
-        removed = os.pread(self._descriptor, min(excess, MAX_UNSYNCED_BYTES), size)
+        removed = os.pread(self._descriptor, min(self._end_of_data(size) - size, MAX_UNSYNCED_BYTES), size)
         os.ftruncate(self._descriptor, size)
         self._unwritten = {page: old for page, old in self._unwritten.items() if page < size // PAGE_BYTES}
         self.truncated |= size < old_size
         self._emptied |= size == 0 < old_size
         if size != old_size:
             self._append(Resize(size, old_size, removed), max(excess, SECTOR_BYTES))
+
+    def _end_of_data(self, offset: int) -> int:
+        """Return where the data after an offset ends. A log that is allocated ahead ends in a large hole."""
+        try:
+            while True:
+                offset = os.lseek(
+                    self._descriptor, os.lseek(self._descriptor, offset, os.SEEK_DATA), os.SEEK_HOLE
+                )
+        except OSError as error:
+            return offset if error.errno == errno.ENXIO else max(offset, self.size)
 
     def _append(self, change: Write | Resize, size: int) -> None:
         self._log.append(change)

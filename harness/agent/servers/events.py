@@ -80,6 +80,7 @@ class Events:
         clock: Clock | None = None,
     ) -> None:
         self._path, self._notes, self._loop, self._heard = path, directory / NOTES, loop, heard
+        self._sdk_path = path.with_name(SDK_FILE)
         self._files: list[_File] = []
         self._own: _File | None = None
         self._clock = clock
@@ -110,8 +111,8 @@ class Events:
             if self._own is None or not os.path.samestat(self._path.stat(), os.fstat(self._own.descriptor)):
                 self._own = self._open(self._path, now)
         with suppress(OSError):
-            self._open(self._path.with_name(SDK_FILE), now)
-            self._path.with_name(SDK_FILE).unlink()
+            self._open(self._sdk_path, now)
+            self._sdk_path.unlink()
         self._looked, has_more = now, False
         for file in tuple(self._files):
             is_finished = file is not self._own and now > file.opened + LINGER_NS and _has_no_writer(file)
