@@ -37,7 +37,7 @@ from __future__ import annotations
 
 from collections import Counter
 from enum import Enum, auto
-from itertools import cycle
+from itertools import cycle, zip_longest
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -48,14 +48,16 @@ from splitbrain.systems.contract import SECOND
 
 from .. import parts
 from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
+from ..errors import check_limit
+from ..limits import FAULTS
 from .kinds.disk import DiskError
 from .kinds.process import Blackout, Kill, PowerCut
 from .occurrence import Occurrence, Phase
-from .plan import Plan, PlannedFault, Trigger
+from .plan import TOO_MANY_FAULTS, Plan, PlannedFault, Trigger
 from .targets import TRIGGERED, Cluster, read_aim, watched
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from .base import Fault
 
@@ -94,12 +96,12 @@ def aim_at_crash_points(
         return plan
     turns: Counter[str] = Counter()
     entries: list[PlannedFault] = []
-    aimed = set()
+    aimed, alone = set(), set(_alone(plan.faults))
     for entry, fault in zip(plan.faults, used, strict=True):
         turns[entry.fault] += 1
         always = len(cluster.members) == 1 or isinstance(fault, Blackout | DiskError)
         wanted = isinstance(fault, Kill | PowerCut | DiskError) and (always or turns[entry.fault] % 2 == 0)
-        if wanted and entry.at is not None and not _overlaps(entry, plan):
+        if wanted and entry.at is not None and entry.id in alone:
             aimed.add(entry.id)
         # Maintenance goes on during each series. After its first turn it leaves its time to that.
         if not (entry.fault in tasks and turns[entry.fault] > 1 and entries[-1].id in aimed):
@@ -119,12 +121,17 @@ def aim_at_crash_points(
                 f"{task}-during-{entry.id}", task, round(until - entry.instant, 3), entry.at
             )
             with_series.append(parts.throughout(beside, faults[task]))
+    check_limit(FAULTS, len(with_series), TOO_MANY_FAULTS)
     return replace(plan, faults=tuple(with_series))
 
 
-def _overlaps(entry: PlannedFault, plan: Plan) -> bool:
-    others = (fault for fault in plan.faults if fault is not entry)
-    return any(fault.instant < entry.planned_end and entry.instant < fault.planned_end for fault in others)
+def _alone(entries: Sequence[PlannedFault]) -> Iterator[str]:
+    """Yield the ids of the entries that overlap no other. They are in the order of time."""
+    busy_until = 0.0
+    for entry, following in zip_longest(entries, entries[1:]):
+        if busy_until <= entry.instant and (following is None or entry.planned_end <= following.instant):
+            yield entry.id
+        busy_until = max(busy_until, entry.planned_end)
 
 
 def as_series(

@@ -63,7 +63,6 @@ END_EVIDENCE_TIMEOUT_NS = 10 * SECOND
 """How long it may take to show that a fault has ended."""
 
 NEVER = 1 << 63
-OVER = Phase.OVER  # looking up a member of an enum is slow
 
 
 @dataclass(frozen=True)
@@ -94,8 +93,7 @@ class Nemesis:
     With `repeats_lost_probes`, a link that lost a probe after its fault is probed again before any other. A
     simulation does without that, because its probes are part of the trace that stored runs have to repeat.
 
-    `status.occurrences` is in the order of the planned times. A node that has stopped at a trigger is
-    released as soon as that fault is on, or is given up.
+    A node that has stopped at a trigger is released as soon as that fault is on, or is given up.
 
     A simulated run polls the nemesis thousands of times, but it has work only a few dozen times. So
     `next_wake` and the flags of `status` are cached, and recomputed when its state changes (`_refresh`).
@@ -152,7 +150,7 @@ class Nemesis:
         elif isinstance(event, NodeExited):
             self._nodes.failed(event.node)
         elif isinstance(event, AddFault):
-            self._plan_later(event.entry)
+            self._plan_entry(event.entry)
         elif isinstance(event, EndAll):
             self._end_all(now)
         self._refresh()
@@ -164,9 +162,7 @@ class Nemesis:
         self._performer.advance(now)
         self._executor.advance(now)
         self._plan_strikes(now)
-        for each in self.status.occurrences.values():
-            if each.phase is OVER:
-                continue
+        for each in self.status.current:
             if each.phase is Phase.WAITING and each.wake <= now:
                 self._start(each, now)
             elif each.phase is Phase.ON and each.watch is not None and each.due is not None:
@@ -185,15 +181,15 @@ class Nemesis:
 
     def _refresh(self) -> None:
         """Work out `next_wake` and the flags of `status` after a change."""
-        unfinished = [each for each in self.status.occurrences.values() if each.phase is not OVER]
-        wakes = [each.next_wake() for each in unfinished]
-        wakes += [self._performer.next_wake(), self._executor.next_wake()]
+        status = self.status
+        status.put_away()
+        wakes = [each.next_wake() for each in status.current]
+        wakes += [status.next_planned, self._performer.next_wake(), self._executor.next_wake()]
         wakes += [series.next_wake() for series in self.status.series]
         wakes += [chase.next_wake() for chase in self._chases]
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
-        status = self.status
         status.is_acting = not self._performer.idle
-        status.settled = not status.is_acting and all(each.phase in IDLE for each in unfinished)
+        status.settled = not status.is_acting and all(each.phase in IDLE for each in status.current)
         status.is_idle = status.settled and self._wake == NEVER
 
     # The plan.
@@ -209,29 +205,18 @@ class Nemesis:
         elif entry.when.effect == MOVED:
             self._companions.append(entry)
         else:
-            self.status.series.append(Series(entry, self._cluster, self._plan.seed))
+            self.status.plan(Series(entry, self._cluster, self._plan.seed))
 
     def _add(self, entry: PlannedFault, series: str = "") -> Occurrence:
         fault = self._faults[entry.fault].with_parameters(entry)
         occurrence = Occurrence(entry, fault, round(entry.instant * SECOND), series=series)
-        self.status.occurrences[entry.id] = occurrence
+        self.status.plan(occurrence)
         return occurrence
 
     def _add_strike(self, entry: PlannedFault, series: str) -> Occurrence:
         occurrence = self._add(entry, series)
         self.status.strikes.append(occurrence)
-        self._sort()
         return occurrence
-
-    def _plan_later(self, entry: PlannedFault) -> None:
-        """Plan a fault while the run goes on."""
-        self._plan_entry(entry)
-        self._sort()
-
-    def _sort(self) -> None:
-        """Keep the occurrences in the order of their times."""
-        by_time = sorted(self.status.occurrences.items(), key=lambda each: each[1].entry.instant)
-        self.status.occurrences = dict(by_time)
 
     def _leaders(self) -> tuple[str, ...]:
         """Return the leaders of the system's first kind."""
@@ -240,12 +225,13 @@ class Nemesis:
     def _end_all(self, now: int) -> None:
         self._executor.close(now)
         self._closing = True
+        self.status.take_up(NEVER)
         for chase in self._chases:
             chase.close()
         for series in self.status.series:
             series.close()
             self._continue(series, now)
-        for each in self.status.occurrences.values():
+        for each in self.status.current:
             if each.phase is Phase.WAITING:
                 self._abandon(each, "The run ended before the fault began.", now)
             elif each.phase is Phase.ARMED and each.entry.when is not None:
@@ -260,10 +246,12 @@ class Nemesis:
                 self._wake = now
 
     def _plan_strikes(self, now: int) -> None:
+        self.status.take_up(now)
         for series in self.status.series:
             self._continue(series, now)
         for chase in self._chases:
             chase.advance(now)
+        self.status.take_up(now)
 
     def _continue(self, series: Series, now: int) -> None:
         """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
@@ -277,6 +265,7 @@ class Nemesis:
             del self.status.occurrences[last.entry.id]
         if entry is not None:
             series.last = self._add(entry, series.entry.id)
+            self.status.take_up(series.last.wake)
             self._start(series.last, now)
 
     def _start(self, each: Occurrence, now: int) -> None:
@@ -305,7 +294,7 @@ class Nemesis:
 
     def _came_up(self, node: str, now: int) -> None:
         self._nodes.came_up(node)
-        for each in self.status.occurrences.values():
+        for each in self.status.current:
             # A process forgets its triggers when it dies; its disk does not.
             if each.phase is Phase.ARMED and not each.on_disk and node in self._watched(each):
                 self._arm_on(node, each, now)
@@ -391,6 +380,7 @@ class Nemesis:
         """Handle a fully injected fault: release the node stopped at its trigger, and start observing."""
         assert each.injection is not None
         each.phase, each.began = Phase.ON, now
+        self.status.last_change = now
         each.due = now if self._closing else max(now, each.ends(now))
         self._log(each, "on", now)
         if each.triggered is not None:
@@ -418,6 +408,7 @@ class Nemesis:
     def _off(self, each: Occurrence, now: int) -> None:
         assert each.injection is not None
         each.cleared, each.phase = now, Phase.ENDED
+        self.status.last_change = now
         value = {"id": each.entry.id, "phase": "end", "nodes": list(each.injection.nodes)}
         self._record(each.entry.fault, value, now)
         self._log(each, "off", now)

@@ -43,6 +43,8 @@ if TYPE_CHECKING:
 
 Target: TypeAlias = str | tuple[str, ...] | None
 
+TOO_MANY_FAULTS = "shorten the run with --time-limit, or let a campaign make several runs"
+
 SERVED, MOVED = "served", "moved"
 """What a chase waits for, and what its companions do (`chase.py`)."""
 

@@ -15,11 +15,14 @@ hit.
 
 A *paced* plan needs no long gaps, since the run waits by itself until clients are served. Up to half of its
 time goes to one long window of each fault, and the rest to many short ones.
+
+A long plan is arranged in *periods* of about five minutes. So its last hour has as many faults, long windows
+and overlaps as its first.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations, islice
@@ -31,9 +34,10 @@ from msgspec.structs import replace
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Up
 
-from ..errors import UsageError
+from ..errors import UsageError, check_limit
+from ..limits import FAULTS
 from .base import Draw, Fault, Room, check_size
-from .plan import Plan, PlannedFault
+from .plan import TOO_MANY_FAULTS, Plan, PlannedFault
 from .targets import Cluster, split_aim
 
 QUIET_START_SECONDS = 1.0
@@ -64,8 +68,8 @@ WILD_PROBABILITY = 0.3
 MAX_LOSS_SETS = 1_000
 """The maximum number of sets of lost nodes, per set size, for which `serves` is called."""
 
-MAX_OCCURRENCES = 400
-"""The maximum number of occurrences in a plan."""
+PERIOD_SECONDS, ROUNDS_IN_A_PERIOD = 300.0, 4
+"""A period lasts at least this long, and has time for so many rounds of long windows and gaps."""
 
 
 class _Planned(NamedTuple):
@@ -109,7 +113,8 @@ def draw_plan(
     that the seed chooses.
 
     Raises:
-        UsageError: the cluster is too small for a fault, or the time too short for two of each.
+        UsageError: the cluster is too small for a fault, the time too short for two of each, or so long
+            that the plan would pass the limit on faults.
     """
     named = dict(faults) if isinstance(faults, Mapping) else {fault.name: fault for fault in faults}
     for name, fault in named.items():
@@ -120,8 +125,8 @@ def draw_plan(
     if not named:
         return Plan(seed, duration, rest)
     rooms = rooms_of(cluster, serves, clock_bound)
-    arrange = _arrange_paced if paced else _arrange
-    slots = arrange(named, random, duration, recovery, may_pair=all(room.spare >= 2 for room in rooms))
+    may_pair = all(room.spare >= 2 for room in rooms)
+    slots = _arrange_periods(named, random, duration, recovery, paced=paced, may_pair=may_pair)
     entries: list[PlannedFault] = []
     start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
     kinds, lead = list(named), 1
@@ -167,6 +172,29 @@ def _spare(cluster: Cluster, nodes: Sequence[str], serves: Callable[[Up], bool])
     return len(nodes)
 
 
+def _arrange_periods(
+    named: Mapping[str, Fault],
+    random: Random,
+    duration: float,
+    recovery: float,
+    *,
+    paced: bool,
+    may_pair: bool,
+) -> list[_Slot]:
+    long_round = len(named) * (2 * recovery + SLACK_WINDOW + SLACK_GAP)
+    periods = max(1, int(duration / max(PERIOD_SECONDS, ROUNDS_IN_A_PERIOD * long_round)))
+    arrange = _arrange_paced if paced else _arrange
+    slots: list[_Slot] = []
+    for _ in range(periods):
+        period = arrange(named, random, duration / periods, recovery, may_pair=may_pair)
+        check_limit(FAULTS, periods * sum(len(slot.members) for slot in period), TOO_MANY_FAULTS)
+        turns = slots[-1].members[-1].turn + 1 if slots else 0
+        for slot in period:
+            slot.members = tuple(member._replace(turn=turns + member.turn) for member in slot.members)
+        slots += period
+    return slots
+
+
 def _arrange(
     named: Mapping[str, Fault], random: Random, duration: float, recovery: float, *, may_pair: bool
 ) -> list[_Slot]:
@@ -174,7 +202,7 @@ def _arrange(
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
     gap = max(SHORT_GAP, recovery + SLACK_GAP)
     rounds = int((duration - QUIET_START_SECONDS) / (window + gap) / len(named))
-    rounds = min(max(2, rounds), max(2, MAX_OCCURRENCES // len(named)))
+    rounds = max(2, rounds)
     order = _rounds(named, random, rounds)
     most = len(_pair(order, len(order))) if may_pair else len(order)
     least = [_Slot(members) for members in _pair(order, len(order) - most)]
@@ -214,7 +242,7 @@ def _arrange_paced(
 def _paced_occurrences(duration: float, long_ones: int, window: float) -> int:
     """Return how many faults fit into a paced plan, if some of them have a long window."""
     short_ones = (duration - QUIET_START_SECONDS - long_ones * window) / (PACED_WINDOW + PACED_GAP)
-    return min(int(long_ones + short_ones), MAX_OCCURRENCES)
+    return int(long_ones + short_ones)
 
 
 def _rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Planned]:
@@ -231,18 +259,17 @@ def _rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Pl
 def _pair(order: Sequence[_Planned], pairs: int) -> list[tuple[_Planned, ...]]:
     """Put neighbours of different kinds together, from the front, until there are `pairs` pairs."""
     groups: list[tuple[_Planned, ...]] = []
-    rest = list(order)
+    rest = deque(order)
     while rest:
         paired = (
             pairs > 0
             and len(rest) > 1
             and rest[0].name != rest[1].name
-            and all(member.fault.overlaps for member in rest[:2])
+            and all(member.fault.overlaps for member in islice(rest, 2))
         )
         size = 2 if paired else 1
         pairs -= paired
-        groups.append(tuple(rest[:size]))
-        rest = rest[size:]
+        groups.append(tuple(rest.popleft() for _ in range(size)))
     return groups
 
 

@@ -2,39 +2,87 @@
 
 from __future__ import annotations
 
+from bisect import insort
 from dataclasses import dataclass, field
+from heapq import heappop, heappush
 from typing import TYPE_CHECKING
 
-from .occurrence import ACTIVE, Phase
+from splitbrain.systems.contract import SECOND
+
+from .occurrence import ACTIVE, Occurrence, Phase
 
 if TYPE_CHECKING:
     from .crash_points import Series
-    from .occurrence import FaultRecord, Occurrence
+    from .occurrence import FaultRecord
+
+OVER = Phase.OVER  # looking up a member of an enum is slow
 
 
 @dataclass
 class PlanStatus:
-    """The faults of one run. It is up to date whenever a method of the nemesis has returned."""
+    """The faults of one run. It is up to date whenever a method of the nemesis has returned.
+
+    A long run has thousands of faults. So those whose time has not come and those that are `past` are kept
+    apart from the few `current` ones, which are all that a step of the run looks at.
+    """
 
     occurrences: dict[str, Occurrence] = field(default_factory=dict)
     """By id, each planned fault and each strike of a series."""
+    current: list[Occurrence] = field(default_factory=list)
+    """Those whose time has come and that are not over, in the order of their planned times."""
+    past: list[Occurrence] = field(default_factory=list)
+    """Those that were injected and are over, in the order of their ends."""
     series: list[Series] = field(default_factory=list)
+    """The series whose time has come, until they are closed."""
     strikes: list[Occurrence] = field(default_factory=list)
     """Those of the occurrences that chases have planned."""
+    last_change: int | None = None
+    """When a fault was last fully injected or undone."""
     is_acting: bool = False
     """Whether an action on the cluster has yet to be answered."""
     settled: bool = True
     """Whether nothing is under way: no fault on, none about to end, no action open."""
     is_idle: bool = True
     """Whether it is settled, and nothing is planned for a later time. A trigger may still be armed."""
+    _upcoming: list[tuple[int, int, Occurrence | Series]] = field(default_factory=list)
+    """A heap by time, and then by the order of planning."""
+    _planned: int = 0
+
+    def plan(self, planned: Occurrence | Series) -> None:
+        """Keep a fault or a series until its time comes."""
+        if isinstance(planned, Occurrence):
+            self.occurrences[planned.entry.id] = planned
+        self._planned += 1
+        heappush(self._upcoming, (round(planned.entry.instant * SECOND), self._planned, planned))
+
+    def take_up(self, until: int) -> None:
+        """Make current what is planned up to a time."""
+        while self._upcoming and self._upcoming[0][0] <= until:
+            _, _, planned = heappop(self._upcoming)
+            if isinstance(planned, Occurrence):
+                insort(self.current, planned, key=_instant)
+            else:
+                self.series.append(planned)
+
+    def put_away(self) -> None:
+        """Take what is over out of `current` and `series`."""
+        self.past += [fault for fault in self.current if fault.phase is OVER and fault.injection]
+        self.current = [fault for fault in self.current if fault.phase is not OVER]
+        self.series = [series for series in self.series if series.next_wake() is not None]
+
+    @property
+    def next_planned(self) -> int | None:
+        """The time of the first fault or series that is not current yet."""
+        return self._upcoming[0][0] if self._upcoming else None
 
     def in_phase(self, *phases: Phase) -> list[Occurrence]:
-        return [each for each in self.occurrences.values() if each.phase in phases]
+        """Return the current faults that are in one of some phases."""
+        return [fault for fault in self.current if fault.phase in phases]
 
     @property
     def active(self) -> list[str]:
         """The names of the faults that are on."""
-        return [each.entry.fault for each in self.in_phase(*ACTIVE)]
+        return [fault.entry.fault for fault in self.in_phase(*ACTIVE)]
 
     @property
     def is_done(self) -> bool:
@@ -43,5 +91,9 @@ class PlanStatus:
 
     @property
     def records(self) -> list[FaultRecord]:
-        """The record of each planned fault in plan order, followed by the strikes of series."""
-        return [each.record() for each in self.occurrences.values()]
+        """The record of each fault and each strike, in the order of their planned times."""
+        return [fault.record() for fault in sorted(self.occurrences.values(), key=_instant)]
+
+
+def _instant(fault: Occurrence) -> float:
+    return fault.entry.instant

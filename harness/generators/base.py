@@ -84,6 +84,9 @@ class Context(NamedTuple):
 
     `draw` is a random 64-bit number, which is new in every call. If your function needs randomness, seed
     `random.Random` with it.
+
+    `wanted` names one of the workload's `functions` if the run still lacks it since a fault began or ended.
+    A generator that is free to choose should send that one.
     """
 
     time: int
@@ -91,6 +94,7 @@ class Context(NamedTuple):
     threads: int
     processes: tuple[int, ...]
     draw: int = 0
+    wanted: str | None = None
 
     @classmethod
     def start(cls, concurrency: int, draw: int = 0) -> Context:
@@ -128,7 +132,7 @@ class Context(NamedTuple):
         threads = self.threads & mask
         if threads == self.threads:
             return self
-        return Context(self.time, self.free & mask, threads, self.processes, self.draw)
+        return Context(self.time, self.free & mask, threads, self.processes, self.draw, self.wanted)
 
 
 class Generator(ABC):

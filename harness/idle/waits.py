@@ -155,15 +155,19 @@ def lull_of(status: PlanStatus, kinds: Collection[str]) -> tuple[int, int] | Non
     is_changing = status.is_acting or status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ENDING, Phase.ENDED)
     if not on or is_changing or any(each.entry.fault not in kinds for each in on):
         return None
-    last_change = max(each.cleared or each.began or 0 for each in status.occurrences.values())
     changes = [each.due or 0 for each in on]
-    changes += [each.wake for each in status.in_phase(Phase.WAITING)]
+    changes.append(_next_fault(status))
     changes += filter(None, (series.next_wake() for series in status.series))
-    return last_change, min(changes)
+    return status.last_change or 0, min(changes)
 
 
 def only_ending_until(status: PlanStatus) -> int | None:
     """Return when the next fault is planned, if all that have begun are over or just being ended."""
     if status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ON, Phase.ENDED):
         return None
-    return min((each.wake for each in status.in_phase(Phase.WAITING)), default=NEVER)
+    return _next_fault(status)
+
+
+def _next_fault(status: PlanStatus) -> int:
+    planned = NEVER if status.next_planned is None else status.next_planned
+    return min([planned, *(fault.wake for fault in status.in_phase(Phase.WAITING))])

@@ -7,19 +7,28 @@ it was tried. `runner/fact_recorder.py` collects the same facts while a run goes
 
 from __future__ import annotations
 
+import json
 from bisect import bisect_right
 from collections import defaultdict
+from contextlib import suppress
+from itertools import filterfalse
+from pathlib import Path
+from sys import intern
 from typing import TYPE_CHECKING, Any
+
+from msgspec import DecodeError, Struct
+from msgspec.json import Decoder
 
 from splitbrain.checkers.protocols.background_jobs import END, READY
 from splitbrain.histories.errors import Convention
+from splitbrain.histories.history import NO_TIME, STATUSES
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT
 from ..backends.capabilities import CONVERGES, OWN_CLIENT, can
 from ..compat.verdicts import was_adapters_mistake
 from ..support.server_records import ADAPTERS_MISTAKE
-from .context import entries_at, injection_times
+from .context import injection_times
 from .rules.attempts import FOREVER, Attempt, Attempts
 from .rules.facts import Facts
 
@@ -77,7 +86,7 @@ class Homes:
     def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
         """Return the home of the operation that a process invoked at a time, given its last line."""
         if self.are_named and "node" in completion:
-            return str(completion["node"])
+            return intern(str(completion["node"]))
         # Threads are dealt out to the nodes in turn, and each move deals them out again from where it ended.
         thread, moves_so_far = process % self._threads, bisect_right(self._moves, invoked)
         return self._nodes[(moves_so_far * self._threads + thread) % len(self._nodes)]
@@ -132,13 +141,59 @@ def stored_facts(
 
 
 def _stored_attempts(history: History, homes: Homes, *, is_old: bool) -> Iterator[Attempt]:
-    completions = [position for position in history.complete if position >= 0] if homes.are_named else []
-    lines = entries_at(history, completions, only=("node", ADAPTERS_MISTAKE))
-    for operation in history:
-        line = lines.get(operation.complete or -1, {})
-        is_mistake = ADAPTERS_MISTAKE in line or (is_old and was_adapters_mistake(operation.error))
-        node = homes.of(operation.process, operation.time or 0, line)
-        yield attempt_of(operation, node, is_adapters_mistake=is_mistake)
+    """Yield the same as `attempt_of`, but from the columns: to build each `Operation` takes much longer."""
+    origins, unknown = _origins(history) if homes.are_named else [], _Origin()
+    functions, keys, errors = history.functions, history.keys, history.errors
+    times = history.time, history.end_time, history.invoke, history.complete
+    rows = zip(history.process, history.f, history.key, history.status, *times, strict=True)
+    for index, (process, f, key, status, time, end_time, position, completion) in enumerate(rows):
+        origin = origins[completion] if 0 <= completion < len(origins) else unknown
+        invoked, error = 0 if time == NO_TIME else time, errors.get(index)
+        yield Attempt(
+            node=origin.node or homes.of(process, invoked, {}),
+            f=functions[f],
+            key=keys[key],
+            process=process,
+            invoked=invoked,
+            ended=FOREVER if end_time == NO_TIME else end_time,
+            status=STATUSES[status],
+            error=error,
+            position=position,
+            completion=completion,
+            only_reads=functions[f] == "txn" and only_reads("txn", history.values[index]),
+            applied=index not in history.unapplied,
+            is_adapters_mistake=origin.is_mistake or (is_old and was_adapters_mistake(error)),
+        )
+
+
+class _Origin(Struct, frozen=True, gc=False, rename={"is_mistake": ADAPTERS_MISTAKE}):
+    """The fields of a history's line that a `History` doesn't keep."""
+
+    node: str = ""
+    is_mistake: bool = False
+
+
+def _origins(history: History) -> list[_Origin]:
+    """Read the file of a run's history again, and return the origin of the entry at each position."""
+    decode = Decoder(_Origin).decode
+    origins, shared = [], dict[_Origin, _Origin]()
+    with suppress(OSError), Path(history.source).open("rb") as file:
+        for line in filterfalse(bytes.isspace, file):
+            try:
+                origin = decode(line)
+            except (ValueError, DecodeError):
+                origin = _unusual_origin(line)
+            origins.append(shared.setdefault(origin, origin))
+    return origins
+
+
+def _unusual_origin(line: bytes) -> _Origin:
+    """Return the origin in a line that is torn, or has what only `json` takes, such as a lone surrogate."""
+    try:
+        entry = json.loads(line)
+        return _Origin(str(entry.get("node", "")), ADAPTERS_MISTAKE in entry)
+    except (ValueError, AttributeError, RecursionError):
+        return _Origin()
 
 
 def attempt_of(operation: Operation, node: str, *, is_adapters_mistake: bool = False) -> Attempt:
@@ -169,7 +224,7 @@ def attempt_of_lines(invocation: Mapping[str, Any], completion: Mapping[str, Any
         process=completion["process"],
         invoked=invocation["time"],
         ended=completion["time"],
-        status=completion["type"],
+        status=intern(completion["type"]),
         error=completion.get("error"),
         only_reads=only_reads(completion["f"], invocation["value"]),
         applied=completion.get("applied") is not False,

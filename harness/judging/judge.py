@@ -23,6 +23,7 @@ from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.histories.errors import MemoryLimitError
+from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND
 
 from ..backends.capabilities import FOREIGN, can
@@ -72,6 +73,7 @@ DEFAULT_TIMEOUT = 120.0
 LOG_LINES, LOG_LEAD_SECONDS = 6, 2.0
 
 
+@collection_rare()
 def judge(
     directory: RunDirectory, *, timeout: float | None = None, max_memory_mb: int | None = None
 ) -> Verdict:

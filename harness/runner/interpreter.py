@@ -267,7 +267,7 @@ class Interpreter:
         """Poll the generator once, and begin the operation that it returns."""
         self._stream = advance(self._stream)
         context = _new(
-            Context, (now, self._free, self._everyone, self._sessions.processes, draw(self._stream))
+            Context, (now, self._free, self._everyone, self._sessions.processes, draw(self._stream), None)
         )
         try:
             answer, self._generator = self._generator.op(context)
@@ -310,7 +310,7 @@ class Interpreter:
 
     def _tell(self, event: Invocation | Completion, now: int) -> None:
         """Pass an event to the generator, which may then have more operations."""
-        context = _new(Context, (now, self._free, self._everyone, self._sessions.processes, 0))
+        context = _new(Context, (now, self._free, self._everyone, self._sessions.processes, 0, None))
         try:
             self._generator = self._generator.update(context, event)
         except Exception as error:

@@ -36,10 +36,12 @@ ON_TIME_SECONDS = 0.1
 def slots_of(faults: Sequence[PlannedFault]) -> list[list[PlannedFault]]:
     """Group the faults of a plan, which are in the order of time, into those that overlap."""
     slots: list[list[PlannedFault]] = []
+    end = 0.0
     for fault in faults:
-        if not slots or fault.instant > max(planned.planned_end for planned in slots[-1]):
+        if not slots or fault.instant > end:
             slots.append([])
         slots[-1].append(fault)
+        end = max(end, fault.planned_end)
     return slots
 
 
@@ -58,7 +60,8 @@ class Pacer:
         self._plan, self._nemesis, self._roles = plan, nemesis, roles
         self._is_paced = bool(plan.paced and plan.faults)
         self._slots = deque(slots_of(plan.faults) if self._is_paced else [list(plan.faults)])
-        self._begun: list[PlannedFault] = []
+        self._new_kinds, self._new_aims = _kinds(plan.faults), self._aims(plan.faults)
+        """Those of the plan that no slot has had yet."""
         self._slot: list[PlannedFault] = []
         self._late_start = self._delay = 0.0
         """Seconds by which the first slot, and the current one, are later than planned."""
@@ -73,7 +76,7 @@ class Pacer:
     @property
     def kinds_left_out(self) -> tuple[str, ...]:
         """The kinds of planned faults of which none was handed over."""
-        return tuple(sorted(_kinds(self._plan.faults) - _kinds(self._begun)))
+        return tuple(sorted(self._new_kinds))
 
     def begin_slot(self, now: int) -> bool:
         """Give the nemesis the next slot, and return whether there was one."""
@@ -88,9 +91,10 @@ class Pacer:
         for fault in slot:
             self._nemesis.deliver(AddFault(delayed(fault, self._delay) if self._delay else fault), now)
         is_simultaneous = all(fault.instant == slot[0].instant for fault in slot)
-        self._may_be_cut = is_simultaneous and not any(map(self._is_new, (slot, *self._slots)))
+        self._may_be_cut = is_simultaneous and not (self._new_kinds or self._new_aims)
         self._slot = slot
-        self._begun += slot
+        self._new_kinds -= _kinds(slot)
+        self._new_aims -= self._aims(slot)
         return True
 
     def is_slot_over(self, now: int) -> bool:
@@ -105,7 +109,7 @@ class Pacer:
 
     def has_more(self, now: int) -> bool:
         """Return whether a slot is left, after dropping those for which it is too late."""
-        while self._begun and self._slots and not self._is_wanted(self._slots[0], now):
+        while self._slot and self._slots and not self._is_wanted(self._slots[0], now):
             self._slots.popleft()
         return bool(self._slots)
 
@@ -119,7 +123,7 @@ class Pacer:
         return self._plan.limit is UNSET or now / SECOND + seconds <= self._plan.limit + self._late_start
 
     def _is_new(self, slot: Sequence[PlannedFault]) -> bool:
-        return not (_kinds(slot) <= _kinds(self._begun) and self._aims(slot) <= self._aims(self._begun))
+        return bool(_kinds(slot) & self._new_kinds or self._aims(slot) & self._new_aims)
 
     def _aims(self, faults: Sequence[PlannedFault]) -> set[str]:
         """Return the roles that the targets of some faults name, as "one of worker" or "worker1" do."""

@@ -154,6 +154,9 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
     if options.plan is None:
         check_limits(spec, time_limit)
     plan = _plan(options, system, bugs, spec, time_limit=time_limit, lacks=lacks)
+    # The first mix of a built-in workload is asked for only to draw what an old run drew.
+    if spec.mix and plan.faults and (spec.mix.is_wide or not is_ours(load)):
+        spec = replace(spec, mix=replace(spec.mix, every_kind=True))
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
     prepared = prepare_again(replace(spec, plan=plan), options.require)
     is_open = options.faults is None and options.plan is None and not bugs

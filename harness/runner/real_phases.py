@@ -32,6 +32,7 @@ from ..judging.rules.service import holders_of_a_role, owes_service
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
+from .fault_records import FaultRecords
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer
@@ -94,6 +95,7 @@ class RealRun:
         self._idle = parts.IdleTime(phases, cluster) if cluster.skipper else TrueTime()
         self._workload, self._options = workload, workload.settle(spec.workload_options)
         self._violation, self._now = violation, phases.backend.now
+        self._faults = FaultRecords(phases.nemesis.status)
         self._ending = Ending()
         self._stopped = ""
         """Why nothing that remains of the run could change its verdict."""
@@ -149,9 +151,11 @@ class RealRun:
         return replace(self._ending, starved=self._starvation.reason(self._phases.longest_stall))
 
     def _facts(self) -> Facts:
-        return self._recorder.facts(
-            self._now(), self._phases.nemesis.status.records, self._nodes, self._ending_so_far()
-        )
+        return self._recorder.facts(self._now(), self._faults.all(), self._nodes, self._ending_so_far())
+
+    def _recent_facts(self) -> Facts:
+        nodes = self._faults.recent_lives(self._nodes)
+        return self._recorder.facts(self._now(), self._faults.recent(), nodes, self._ending_so_far())
 
     def _forget_starvation(self) -> None:
         """Let a busy moment excuse nothing that comes after the system has served again."""
@@ -169,14 +173,14 @@ class RealRun:
         if now < self._next_watch or self._stopped:
             return bool(self._stopped)
         self._next_watch = now + WATCH_INTERVAL
-        lives = [life for node in self._nodes.values() for life in node.lives]
+        lives = [life for node in self._faults.recent_lives(self._nodes).values() for life in node.lives]
         is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
         if is_starting or (
             self._phases.nemesis.status.settled and self._recorder.attempts.has_lapsed(now - SETTLE)
         ):
             self._measure_machine(now)
         if any(life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives):
-            objection = waiting.fatal_exit(self._facts())
+            objection = waiting.fatal_exit(self._recent_facts()) and waiting.fatal_exit(self._facts())
             if isinstance(objection, Violation):
                 self.crash, self._stopped = objection, HAD_A_VIOLATION
             elif objection is not None:
@@ -191,7 +195,7 @@ class RealRun:
     def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
         began = ask_at = self._now()
-        facts, answer = self._facts(), Next.WAIT
+        facts, answer = self._recent_facts(), Next.WAIT
         late = began + stay_up_time(facts)
         horizon = facts.horizon if may_skip else 0
 
@@ -201,7 +205,9 @@ class RealRun:
                 return True
             if now >= ask_at and not self._idle.is_skipping:
                 asked = self._now()
-                answer = question(self._facts())
+                answer = question(self._recent_facts())
+                if answer is Next.STOP:
+                    answer = question(self._facts())
                 ask_at = asked + max(ASK_INTERVAL, REST_FACTOR * (self._now() - asked))
             if now > late:  # to measure delays the clients, so an ordinary wait goes without
                 self._measure_machine(now)

@@ -24,6 +24,7 @@ A simulated run has the same parts, on a backend with virtual time (`simulation/
 from __future__ import annotations
 
 import contextlib
+import gc
 import shutil
 import signal
 from copy import deepcopy
@@ -49,6 +50,7 @@ from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
 from .deployment import cluster_for, source_of_launches
+from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
@@ -93,6 +95,7 @@ def execute(
             error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",) if kept else error.args
         raise
     finish(directory, record, outcome)
+    gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
     if prepared.spec.hosts and verdict.valid is True:
@@ -258,10 +261,11 @@ class _Session:
         """Connect the clients and the nemesis to the cluster."""
         spec, resolved, backend, trials = self._spec, self._resolved, self.backend, self._trials
         stalled = StalledClients(spec, resolved, recorder.attempts)
+        operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
         interpreter = interpreter_for(
             spec,
             resolved,
-            stalled.with_every_kind(with_pairs(PAIR_PERIOD, paced_operations(spec, workload))),
+            with_every_kind(operations, spec, resolved, lambda: nemesis.status.last_change),
             trials.recording(recorder) if trials else recorder,
         )
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from ..faults.occurrence import Phase
 from ..generators.base import EXHAUSTED, Answer, Context, Generator, Invocation, Liftable, Wrapper
 from ..generators.timing import Paced
 from ..judging.gather import only_reads
@@ -44,7 +45,7 @@ class StalledClients:
         self._next_wait = self._patient_until = 0
         self.wants_writes = False
 
-    def with_every_kind(self, operations: Liftable) -> Liftable:
+    def with_writes(self, operations: Liftable) -> Liftable:
         """Let a built-in workload leave a stretch of mostly reads while a node hangs on nothing but reads."""
         if not (self._may_skip_reads and isinstance(operations, Paced)):
             return operations
@@ -54,8 +55,7 @@ class StalledClients:
         """Return a progress callback that calls `look`, and then `watch`."""
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            records = nemesis.status.records
-            self.look(now, interpreter, has_faults=any(each.began and not each.cleared for each in records))
+            self.look(now, interpreter, has_faults=bool(nemesis.status.in_phase(Phase.ON, Phase.ENDING)))
             watch(phase, now, interpreter, nemesis)
 
         return both

@@ -17,6 +17,7 @@ from ..backends.sim.trace import Keep, Trace
 from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
+from ..runner.every_kind import with_every_kind
 from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for
 from ..spec.reach import Reach
 from ..spec.run_spec import RunSpec, ScriptedOperation, is_quick, settled_at
@@ -160,7 +161,11 @@ def simulate(
             prepare(world)
         world.open()
 
-        operations = load.main() if load else script(case.operations or (), case.concurrency)
+        operations = (
+            with_every_kind(load.main(), case, resolved, lambda: nemesis.status.last_change)
+            if load
+            else script(case.operations or (), case.concurrency)
+        )
         interpreter = interpreter_for(case, resolved, operations, history)
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())

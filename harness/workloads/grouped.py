@@ -17,6 +17,8 @@ SHORTEST_LIFE = 12
 """The fewest operations of a group with a drawn lifetime: enough for several clients to meet there."""
 REVISIT = 0.03
 """The share of operations that go to any group that there has been."""
+MAX_DRAWS = 200
+"""So often an operation is drawn in search of the kind that a run wants."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +56,7 @@ class Grouped(Operations):
     def next(self, context: Context) -> Answer:
         random = Random(f"{self.seed}/{self.number}")
         key = f"g{self.generation * self.groups + random.randrange(self.groups)}"
-        f, value = self.make(random, self.number)
+        f, value = _drawn(self.make, random, self.number, context.wanted)
         following = replace(self, number=self.number + 1)
         return context.invocation(f, key, value), following
 
@@ -91,7 +93,7 @@ class LiveGroups(Operations):
             if group.left <= 0:
                 group, numbered = _Group(f"g{numbered}", _life(random, self.lifetime)), numbered + 1
             key, live = group.name, (*live[:place], group._replace(left=group.left - 1), *live[place + 1 :])
-        f, value = self.make(random, self.number)
+        f, value = _drawn(self.make, random, self.number, context.wanted)
         following = replace(self, live=live, numbered=numbered, number=self.number + 1)
         return context.invocation(f, key, value), following
 
@@ -105,6 +107,16 @@ class LiveGroups(Operations):
 
         live = tuple(counted(group) if group.name == done.invocation.key else group for group in self.live)
         return replace(self, live=live)
+
+
+def _drawn(
+    make: Callable[[Random, int], tuple[str, Any]], random: Random, number: int, wanted: str | None
+) -> tuple[str, Any]:
+    for _ in range(MAX_DRAWS):
+        f, value = make(random, number)
+        if wanted in (None, f):
+            break
+    return f, value
 
 
 def _life(random: Random, most: int) -> int:

@@ -101,6 +101,8 @@ class KeyedOperations(Operations):
         if self.leaning is not None:
             bounds = _leaning(bounds, self.leaning.factor(self.issued))
         kind = self.vocabulary.kinds[bisect_right(bounds, (bits >> 32) % bounds[-1])]
+        if context.wanted is not None:
+            kind = next((other for other in self.vocabulary.kinds if other.f == context.wanted), kind)
         if key.known is None and kind.f in self.vocabulary.needs_value:
             f, value = self.vocabulary.read, None
         else:

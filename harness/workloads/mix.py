@@ -40,6 +40,9 @@ class Mix(Struct, frozen=True, forbid_unknown_fields=True):
     sparse: bool | UnsetType = UNSET
     """Whether the run has so few operations that chance would not do. Then a simulation sends some in pairs,
     as real runs always do, and Maelstrom's workloads begin with a write. Runs before 0.9.0 don't have it."""
+    every_kind: bool | UnsetType = UNSET
+    """Whether the run asks for the kinds of operation that a fault has not met (`runner/every_kind.py`). Runs
+    up to 0.9.0 don't have it."""
 
     @property
     def is_wide(self) -> bool:

@@ -19,6 +19,8 @@ from .base import Operations, Workload, at_least
 from .mix import Leaning
 from .unusual import other_values, with_unusual
 
+FUNCTIONS = ("get", "put", "delete")
+
 
 @dataclass(frozen=True, slots=True)
 class Accesses(Operations):
@@ -32,7 +34,9 @@ class Accesses(Operations):
     def next(self, context: Context) -> Answer:
         random = Random(f"{self.seed}/{self.number}")
         gets = 8 * min(1, self.leaning.factor(self.number)) if self.leaning else 8  # writes are rare enough
-        (f,) = random.choices(("get", "put", "delete"), (gets, 1, 1))
+        (f,) = random.choices(FUNCTIONS, (gets, 1, 1))
+        if context.wanted in FUNCTIONS:
+            f = context.wanted
         (key,) = random.choices(range(self.keys), [1 / (1 + each) for each in range(self.keys)])
         value = self.number if f == "put" else None
         return context.invocation(f, f"k{key}", value), Accesses(
@@ -46,7 +50,7 @@ class SessionsWorkload(Workload):
     name = "sessions"
     summary = "get, put and delete on a few keys, then final reads by every thread"
     model = "kv"
-    functions = ("get", "put", "delete")
+    functions = FUNCTIONS
     options = {"keys": 10}
     cannot_show = "bugs that need many keys, a value twice, or a move to another replica without a fault"
 

@@ -44,6 +44,8 @@ class Tides(Operations):
         if self.empty_answers >= EMPTY_ANSWERS or self.number - self.began > 4 * self.fill:
             return replace(self, tide=self.tide + 1, began=self.number, empty_answers=0).next(context)
         is_enqueue = (fraction(self.seed, self.number) < STRONGER_SHARE) == self.is_filling
+        if context.wanted in ("enqueue", "dequeue"):
+            is_enqueue = context.wanted == "enqueue"
         following = replace(self, number=self.number + 1, enqueued=self.enqueued + is_enqueue)
         f, value = ("enqueue", self.enqueued) if is_enqueue else ("dequeue", None)
         return context.invocation(f, self.key, value), following

@@ -1,6 +1,7 @@
 import math
 from collections import Counter
 from itertools import pairwise
+from statistics import median
 
 import pytest
 from hypothesis import given, settings
@@ -258,3 +259,19 @@ def test_a_plan_too_short_for_the_claim_gives_one_fault_half_its_time_if_it_can(
     plan = draw(USUAL[:kinds], size=3, duration=duration, recovery=35.0, paced=True)
     assert sum(fault.lasts >= duration / 2 for fault in plan.faults) == long_ones
     assert min(Counter(fault.fault for fault in plan.faults).values()) >= 2
+
+
+@pytest.mark.parametrize("paced", [False, True])
+def test_the_last_of_eight_hours_has_faults_as_many_and_as_long_as_five_minutes_have(paced):
+    short = [entry.lasts for entry in draw(duration=300.0, paced=paced).faults]
+    plan = draw(duration=8 * 3600.0, paced=paced)
+    last_hour = [entry.lasts for entry in plan.faults if entry.at > 7 * 3600]
+    assert len(last_hour) == pytest.approx(12 * len(short), rel=0.05)
+    assert median(last_hour) == pytest.approx(median(short), rel=0.15)
+    assert sum(seconds >= 3.5 for seconds in last_hour) >= 11 * len(USUAL)
+    assert plan.faults[-1].planned_end <= plan.duration
+
+
+def test_a_run_that_would_have_too_many_faults_is_refused():
+    with pytest.raises(UsageError, match=r"limit on faults in a plan is 25,000, not .*--time-limit"):
+        draw(duration=1_000_000.0)

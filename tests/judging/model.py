@@ -7,11 +7,13 @@ takes the steps of `runner/real_phases.py`, and asks `judging/rules/waiting.py` 
 from dataclasses import dataclass, field
 from itertools import count
 from random import Random
+from types import SimpleNamespace
 
 from msgspec.structs import replace
 
 from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.faults.status import PlanStatus
 from splitbrain.generators import Completion
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.attempts import WRITES, Attempt, Attempts
@@ -20,6 +22,7 @@ from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.keys import divides_keys
 from splitbrain.judging.rules.waiting import Next
+from splitbrain.runner.fault_records import FaultRecords
 from splitbrain.runner.read_back import Round, Visitor
 from splitbrain.spec.ending import Ending
 from splitbrain.systems.contract import SECOND, Member
@@ -147,6 +150,8 @@ class Run:
         self.held, self.held_since, self.has_bad_disk = None, 0, None
         self.defect_from = None
         self.is_over = False
+        self.status = PlanStatus()
+        self.records = FaultRecords(self.status)
 
     # The cluster.
 
@@ -334,18 +339,19 @@ class Run:
         times = {"began": began, "ended": ended, "cleared": self.now}
         seen = {"took_effect": True, "has_ended": True, "evidence": evidence}
         self.faults.append(FaultRecord(f"{kind}-{number}", kind, (node,), (node,), **times, **seen))
+        self.status.past.append(SimpleNamespace(record=lambda record=self.faults[-1]: record))
 
     # The runner.
 
-    def facts(self):
+    def facts(self, *, recent=False):
         return Facts(
             system=UnderLoad if self.cluster.workload == "load" else Modelled,
             members=self.members,
             functions=WORKLOADS[self.cluster.workload],
             attempts=self.attempts,
             now=self.now,
-            faults=self.faults,
-            nodes=self.nodes,
+            faults=self.records.recent() if recent else self.faults,
+            nodes=self.records.recent_lives(self.nodes) if recent else self.nodes,
             ending=self.ending,
             jobs=self.jobs,
             job_patience=JOB_PATIENCE * SECOND if self.cluster.workload == "jobs" else 0,
@@ -357,11 +363,13 @@ class Run:
     def wait(self, question, since=0, *, is_asking=True):
         for turn in count():
             assert turn < 300, "a wait without a bound"
-            facts = self.facts()
-            if self.is_over or waiting.fatal_exit(facts):
+            facts = self.facts(recent=True)
+            if self.is_over or (waiting.fatal_exit(facts) and waiting.fatal_exit(self.facts())):
                 self.is_over = True
                 return Next.STOP
-            if (step := question(facts)) is not Next.WAIT:
+            if (step := question(facts)) is Next.STOP:
+                step = question(self.facts())
+            if step is not Next.WAIT:
                 break
             for _ in range(1 + turn // 4):  # a long wait needs no fine steps
                 self.tick(is_asking=is_asking)

@@ -1,3 +1,4 @@
+from random import Random
 from typing import ClassVar
 
 import pytest
@@ -287,7 +288,7 @@ def test_a_kind_of_operation_that_no_long_window_saw_fails():
     history = operations(kinds=("read", "write"))
     found = gates(history=history)
     assert not found["attempted-during-faults"].held
-    assert found["attempted-during-faults"].observed["missing"] == {"k": ["cas"], "kill": ["cas"]}
+    assert found["attempted-during-faults"].observed["missing"] == {"kill": ["cas"]}
 
 
 def test_an_operation_that_was_open_all_through_a_window_was_attempted_in_it():
@@ -326,10 +327,10 @@ def test_a_stretch_of_mostly_reads_may_miss_a_kind_of_write_by_chance(writes, ho
 
 @pytest.mark.parametrize(
     ("ended", "other", "missing"),
-    [(4.0, "kill", None), (4.0, "pause", {"kill": ["cas"]}), (10.0, "kill", {"a": ["cas"]})],
-    ids=["another kill met it", "no kill met it", "too many operations for chance"],
+    [(4.0, "kill", None), (4.0, "pause", {"kill": ["cas"]}), (10.0, "kill", None)],
+    ids=["another kill met it", "no kill met it", "however many others were sent"],
 )
-def test_one_of_several_outages_may_miss_a_kind_by_chance(ended, other, missing):
+def test_one_of_several_outages_may_miss_a_kind(ended, other, missing):
     history = without_cas(1.5, ended + 0.5)
     found = gates(history, [record("a", 2.0, ended), record("b", 12.0, 14.0, fault=other)])
     assert found["attempted-during-faults"].observed.get("missing") == missing
@@ -351,26 +352,53 @@ def cas_ends_as(outcome, start, end):
     return operations(48.0, outcome=lambda f, at: outcome if f == "cas" and start <= at <= end else "ok")
 
 
-def test_a_kind_that_one_fault_never_saw_tried_is_excused_if_it_was_served_under_another_of_its_kind():
+def test_under_a_fault_only_a_kind_that_was_tried_counts_against_the_system():
     def missing(history, ended=4.5, other="kill"):
         found = gates(history, [record("a", 2.0, ended), record("b", 14.0, 18.0, fault=other)])
         return found["served-during-faults"].observed.get("missing")
 
     assert missing(without_cas(1.5, 5)) is None
-    assert missing(without_cas(1.5, 5), other="pause") == {"a": ["cas"]}
-    assert missing(without_cas(1.5, 11), ended=10.0) == {"a": ["cas"]}
+    assert missing(without_cas(1.5, 5), other="pause") is None
+    assert missing(without_cas(1.5, 11), ended=10.0) is None
     assert missing(cas_ends_as("fail", 1.5, 5)) == {"a": ["cas"]}
     assert missing(cas_ends_as(None, 1.5, 5)) == {"a": ["cas"]}
 
 
-def test_a_kind_that_was_not_tried_after_a_fault_is_excused_if_it_was_served_later():
+def test_after_a_fault_only_a_kind_that_was_tried_counts_against_the_system():
     def missing(history, *records):
         return gates(history, records)["served-after-faults"].observed.get("missing")
 
     two = record("a", 2.0, 4.0), record("b", 7.0, 8.0)
     assert missing(without_cas(4, 7), *two) is None
     assert missing(cas_ends_as("fail", 4, 7), *two) == {"a": ["cas"]}
-    assert missing(without_cas(45, 48), record("a", 43.0, 45.0)) == {"a": ["cas"]}
+    assert missing(without_cas(45, 48), record("a", 43.0, 45.0)) is None
+
+
+def a_hundred_kills():
+    return [record(f"k{number}", 6 * number + 3, 6 * number + 5.5) for number in range(100)]
+
+
+def test_a_rare_kind_that_often_fails_has_bad_luck_after_some_of_many_faults():
+    random = Random(1)
+    kinds = random.choices(Registers.functions, (10, 10, 2), k=6040)
+    history = operations(
+        604, kinds=kinds, outcome=lambda f, _: "fail" if f == "cas" and random.random() < 0.5 else "ok"
+    )
+    found = gates(history, a_hundred_kills())
+    assert all(gate.held for gate in found.values())
+    assert len(found["served-after-faults"].observed["missing by chance"]) > 10
+
+
+@pytest.mark.parametrize("kinds", [("cas",), Registers.functions])
+def test_what_is_not_served_after_one_of_many_faults_fails_the_run(kinds):
+    found = gates(operations(604, outcome=silent_between(305.5, 309, kinds)), a_hundred_kills())
+    assert list(found["served-after-faults"].observed["missing"]) == ["k50"]
+
+
+def test_a_stretch_in_which_no_client_asked_is_a_gap():
+    history = [operation for operation in operations(48.0) if not 4 < operation.time / SECOND < 7]
+    found = gates(history, [record("a", 2.0, 4.0), record("b", 7.0, 8.0)])["served-after-faults"]
+    assert found.observed == {"asked": 2, "missing by chance": {"a": ["cas", "read", "write"]}}
 
 
 def one_lost_cas(at):

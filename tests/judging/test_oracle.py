@@ -1,12 +1,14 @@
 """The judge against a model that knows the truth."""
 
 from dataclasses import replace
+from random import Random
 
 import hypothesis
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
+from splitbrain.runner.fault_records import RECENT_FAULTS
 from tests.judging.model import (
     FAULTS,
     KEYS,
@@ -183,6 +185,48 @@ def test_a_run_waits_until_a_few_failures_are_lived_down_or_clear(cluster):
 @pytest.mark.every_push
 def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_valid():
     settings(max_examples=CLUSTERS // 4)(given(clusters_that_need_one_node())(check_broken))()
+
+
+def with_many_faults(count, seed=0, **fields):
+    cluster, random = Cluster(seed=seed, **fields), Random(seed)
+    nodes, kinds = list(cluster.roles), ["kill", "stop", "pause", "partition"]
+    faults = [(random.choice(kinds), random.choice(nodes), random.randint(1, 24)) for _ in range(count)]
+    return replace(cluster, faults=tuple(faults))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "fields",
+    [{}, {"layout": "leader"}, {"hiccups": 0.01}, {"workload": "transactions", "conflicts": 0.3}],
+    ids=["equals", "leader", "hiccups", "conflicts"],
+)
+def test_a_correct_cluster_passes_a_thousand_faults(fields):
+    run = Run(with_many_faults(1000, **fields))
+    verdict = run.verdict()
+    assert (verdict.valid, len(run.faults)) == (True, 1000), verdict.reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "defect",
+    [
+        Defect("api2", "refuses", after=900, is_cured_by_restart=True),
+        Defect("api2", "hangs", after=900, f="write", is_cured_by_restart=True),
+        Defect("api2", "exits", after=900),
+    ],
+    ids=lambda defect: defect.symptom,
+)
+def test_a_cluster_that_fails_after_one_fault_of_a_thousand_is_convicted(defect):
+    assert Run(with_many_faults(1000, defect=defect)).verdict().valid is False
+
+
+def test_a_waiting_run_shows_the_judge_no_more_after_many_faults_than_after_a_few():
+    run = Run(with_many_faults(4 * RECENT_FAULTS))
+    run.take_steps()
+    recent, whole = run.facts(recent=True), run.facts()
+    assert len(recent.faults) == RECENT_FAULTS + 1
+    assert sum(len(node.lives) - 2 for node in recent.nodes.values()) <= RECENT_FAULTS
+    assert recent.quiet == [whole.quiet[0], *whole.quiet[-RECENT_FAULTS - 1 :]]
 
 
 @pytest.mark.seeds(seconds=180)

@@ -30,8 +30,6 @@ def test_a_node_that_hangs_on_reads_gets_writes_and_more_time(seconds_each, has_
     )
     clients, interpreter = StalledClients(run.spec, run.resolved, attempts), SimpleNamespace()
     clients.look(10 * SECOND, interpreter, has_faults=has_faults)
-    mostly_reads = clients.with_every_kind(
-        gen.delay(0.1, [*[{"f": "read"}] * 50, {"f": "write", "value": 1}])
-    )
+    mostly_reads = clients.with_writes(gen.delay(0.1, [*[{"f": "read"}] * 50, {"f": "write", "value": 1}]))
     assert mostly_reads.op(gen.Context.start(1))[0].f == sent
     assert (interpreter.timeout > SECOND // 4) is is_patient

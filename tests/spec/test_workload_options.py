@@ -28,9 +28,9 @@ def spec_of(*options, workload="kv"):
 
 
 def test_a_new_run_names_its_mix_and_the_values_that_its_system_takes():
-    assert spec_of().mix == Mix(NEWEST, tuple(KINDS))
-    assert spec_of("takes=unicode,int64").mix == Mix(NEWEST, ("int64", "unicode"))
-    assert spec_of("takes=none").mix == Mix(NEWEST)
+    assert spec_of().mix == Mix(NEWEST, tuple(KINDS), every_kind=True)
+    assert spec_of("takes=unicode,int64").mix == Mix(NEWEST, ("int64", "unicode"), every_kind=True)
+    assert spec_of("takes=none").mix == Mix(NEWEST, every_kind=True)
     assert (spec_of("mix=1", "keys=2").mix, spec_of("mix=1", "keys=2").workload_options) == (
         Mix(1),
         {"keys": 2},
@@ -64,7 +64,7 @@ def test_a_declaration_passes_to_a_subclass_unless_it_is_that_of_a_built_in_syst
 
 def test_a_subclass_of_a_workload_has_the_first_mix_until_it_is_given_another():
     with registry.lending({("workloads", "mine"): type("Mine", (KvWorkload,), {"__module__": __name__})}):
-        assert spec_of(workload="mine").mix == Mix(1)
+        assert spec_of(workload="mine").mix == Mix(1, every_kind=True)
         assert spec_of("mix=2", workload="mine").mix.version == 2
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 
+from splitbrain.histories.history import STATUSES
 from splitbrain.systems.contract import SECOND
 
 from ...verdict import Aside
@@ -23,7 +24,7 @@ def many_errors(history: History) -> list[str]:
     """Return a remark on many errors: the commonest, and the rarest, which more often point to a bug."""
     if len(history.errors) < MANY_ERRORS:
         return []
-    failed = [op for op in history if op.error is not None and not was_served(op.status, op.error)]
+    failed = [op for op in _with_errors(history) if not was_served(op.status, op.error)]
     if len(failed) < max(MANY_ERRORS, MANY_SHARE * len(history)) or len(failed) == len(history):
         return []
     commonest, *rarer = commonest_errors((op.error for op in failed), limit=None)
@@ -34,6 +35,10 @@ def many_errors(history: History) -> list[str]:
     remark = f"{len(failed):,} of {len(history):,} operations ended with an error: {kinds}."
     # Faults cause errors. Only if most operations end so is there something to look into.
     return [remark if 2 * len(failed) > len(history) else Aside(remark)]
+
+
+def _with_errors(history: History) -> list[Operation]:
+    return [history[index] for index in sorted(history.errors) if history.errors[index] is not None]
 
 
 def _short(error: str) -> str:
@@ -62,9 +67,12 @@ def stopped_serving(history: History) -> list[str]:
 def seldom_succeeded(history: History) -> list[str]:
     """Explain why one kind of operation never or seldom succeeded, although others did."""
     failed: dict[str, list[Operation]] = defaultdict(list)
-    ended = Counter((op.f, op.status) for op in history)
-    for op in history:
-        if op.status != "ok" and op.error is not None:
+    by_code = Counter(zip(history.f, history.status, strict=True))
+    ended = Counter(
+        {(history.functions[f], STATUSES[status]): count for (f, status), count in by_code.items()}
+    )
+    for op in _with_errors(history):
+        if op.status != "ok":
             failed[op.f].append(op)
     if not any(status == "ok" for _, status in ended):
         return []

@@ -12,7 +12,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from splitbrain.systems.errors import was_decided
 
@@ -31,7 +31,7 @@ WRITES = frozenset({"write", "put", "append", "add", "enqueue", "txn", "transfer
 NEVER_REFUSED = READS | WRITES | {"dequeue", "delete", "cas"}
 """Operations that a healthy system has no reason to refuse for ever, as it may a lock."""
 
-_INVOKED = attrgetter("invoked")
+_INVOKED, _ENDED, _SERVED = attrgetter("invoked"), attrgetter("ended"), attrgetter("served")
 
 
 class Attempt(Struct, frozen=True, kw_only=True, gc=False):
@@ -55,6 +55,11 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     """Whether the error came from the adapter's own code, and so says nothing about the node."""
     is_abort: bool = False
     """Marks an abort in `Attempts.needing_commits`, where it is no service."""
+    served: bool = False
+    """Whether the system answered it. It follows from the other fields, and every rule reads it."""
+
+    def __post_init__(self) -> None:
+        force_setattr(self, "served", was_served(self.status, self.error) and not self.is_abort)
 
     @property
     def kind(self) -> str:
@@ -66,11 +71,6 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
         """Whether it ended too soon to have timed out."""
         return self.ended - self.invoked < PROMPT
 
-    @property
-    def served(self) -> bool:
-        """Whether the system answered it."""
-        return was_served(self.status, self.error) and not self.is_abort
-
 
 def was_served(status: str, error: Any) -> bool:
     """Return whether the system answered an operation. To abort a transaction is an answer too."""
@@ -81,17 +81,22 @@ class Track:
     """Some attempts, in the order of their invocations. Spans of time include both of their ends."""
 
     def __init__(self, attempts: Iterable[Attempt] = ()) -> None:
-        self._attempts: list[Attempt] = []
-        self._served: list[Attempt] = []
+        self._attempts = sorted(attempts, key=_INVOKED)
+        self._served = list(filter(_SERVED, self._attempts))
         self._ends: list[int] = []
-        for attempt in attempts:
-            self.add(attempt)
+        """In order. Only a run that is over needs them, so they are sorted on demand."""
+        self.last_end: int = max(map(_ENDED, self._attempts), default=-1)
 
     def add(self, attempt: Attempt) -> None:
-        insort(self._attempts, attempt, key=_INVOKED)
-        insort(self._ends, attempt.ended)
+        _insert(self._attempts, attempt)
         if attempt.served:
-            insort(self._served, attempt, key=_INVOKED)
+            _insert(self._served, attempt)
+        self.last_end = max(self.last_end, attempt.ended)
+
+    def copy(self) -> Track:
+        track = Track()
+        track._attempts, track._served, track.last_end = self._attempts[:], self._served[:], self.last_end
+        return track
 
     def __len__(self) -> int:
         return len(self._attempts)
@@ -110,11 +115,13 @@ class Track:
 
     def open_during(self, start: int, end: int) -> int:
         """Count the attempts that were under way at some time of a span."""
+        if len(self._ends) < len(self._attempts):
+            self._ends = sorted(map(_ENDED, self._attempts))
         return bisect_right(self._attempts, end, key=_INVOKED) - bisect_left(self._ends, start)
 
     def succeeded_during(self, start: int, end: int) -> int:
         """Count the attempts that began and were ok within a span."""
-        return sum(attempt.status == "ok" for attempt in self.within(start, end))
+        return [attempt.status for attempt in self.within(start, end)].count("ok")
 
     def first_served(self, since: int = 0) -> Attempt | None:
         """Return the first served attempt that began at or after a time."""
@@ -133,26 +140,64 @@ class Track:
         return self.within(start, end)
 
 
+def _insert(attempts: list[Attempt], attempt: Attempt) -> None:
+    if attempts and attempts[-1].invoked > attempt.invoked:
+        insort(attempts, attempt, key=_INVOKED)
+    else:
+        attempts.append(attempt)
+
+
+def _tracks(attempts: Iterable[Attempt], field: str) -> dict[str, Track]:
+    groups, group_of = defaultdict(list), attrgetter(field)
+    for attempt in attempts:
+        groups[group_of(attempt)].append(attempt)
+    return defaultdict(Track, {name: Track(group) for name, group in groups.items()})
+
+
+def _copies(tracks: Mapping[str, Track]) -> dict[str, Track]:
+    return defaultdict(Track, {name: track.copy() for name, track in tracks.items()})
+
+
+def _was_aborted(attempt: Attempt) -> bool:
+    return attempt.status != "ok" and attempt.served and attempt.f in WRITES
+
+
+def _needing_commit(attempt: Attempt) -> Attempt:
+    return replace(attempt, is_abort=True, served=False) if _was_aborted(attempt) else attempt
+
+
 class Attempts:
     """All attempts of a run."""
 
     def __init__(self, attempts: Iterable[Attempt] = ()) -> None:
-        self.all = Track()
-        self.by_function: dict[str, Track] = defaultdict(Track)
-        self.by_node: dict[str, Track] = defaultdict(Track)
+        self.all = Track(attempts)
+        self.by_function = _tracks(self.all, "f")
+        self.by_node = _tracks(self.all, "node")
         self.by_kind: dict[str, dict[str, Track]] = defaultdict(lambda: defaultdict(Track))
         """By `Attempt.kind`, and then by node."""
+        kinds = _tracks(self.all, "kind") if "txn" in self.by_function else self.by_function
+        self.by_kind.update((kind, _tracks(track, "node")) for kind, track in kinds.items())
         self.needing_commits: Attempts | None = None
         """The same attempts, but an aborted write or transaction counts as refused. None if there is none."""
-        for attempt in attempts:
-            self.add(attempt)
+        if any(map(_was_aborted, self.all)):
+            self.needing_commits = Attempts(map(_needing_commit, self.all))
+
+    def _copy(self) -> Attempts:
+        """Return a copy. The first abort may come after hours, when building one would hold up the run."""
+        copy = Attempts()
+        copy.all, copy.by_function, copy.by_node = (
+            self.all.copy(),
+            _copies(self.by_function),
+            _copies(self.by_node),
+        )
+        copy.by_kind.update((kind, _copies(tracks)) for kind, tracks in self.by_kind.items())
+        return copy
 
     def add(self, attempt: Attempt) -> None:
-        is_abort = attempt.f in WRITES and attempt.served and attempt.status != "ok"
-        if is_abort and self.needing_commits is None:
-            self.needing_commits = Attempts(self.all)
+        if self.needing_commits is None and _was_aborted(attempt):
+            self.needing_commits = self._copy()
         if self.needing_commits is not None:
-            self.needing_commits.add(replace(attempt, is_abort=is_abort))
+            self.needing_commits.add(_needing_commit(attempt))
         self.all.add(attempt)
         self.by_function[attempt.f].add(attempt)
         self.by_node[attempt.node].add(attempt)
@@ -162,7 +207,7 @@ class Attempts:
         """Return whether some node, which once served a kind of operation, has only refused it since then."""
         tracks = (track for by_node in self.by_kind.values() for track in by_node.values())
         return any(
-            track.last_served() and not track.first_served(since) and track.open_during(since, FOREVER)
+            track.last_served() and not track.first_served(since) and track.last_end >= since
             for track in tracks
         )
 

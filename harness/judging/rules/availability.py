@@ -3,11 +3,22 @@
 They apply to stretches (`timeline.py`) that are at least as long as the system's claim to recover. "Served"
 means invoked and ok within the stretch, and includes a cas whose comparison failed. The claim is that of the
 whole system, so nodes are pooled here; `service.py` and `rates.py` look at each.
+
+Only what was sent counts against a system. A kind of operation that nobody tried in a stretch is a gap
+(`gaps.py`). One that was tried in vain while others were served fails a check in two cases:
+
+- It succeeded in no stretch like this one either, although its share of the run lets one expect that.
+- It failed more often than chance explains, both beside the other kinds in this stretch and beside its own
+  attempts in others. The level of that test is divided by the number of such tests (Bonferroni), so a correct
+  system is as likely to pass with a thousand faults as with ten.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
+from functools import cached_property
+from itertools import dropwhile
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -17,13 +28,12 @@ from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
 from .gaps import with_gaps, without_any
 from .service import has_lasted
-from .thresholds import IN_FLIGHT, LEVEL_OF_ONE_AMONG_MANY, MIN_REFUSALS
+from .shares import Share, chance_of_rise
+from .thresholds import IN_FLIGHT, MIN_REFUSALS, SIGNIFICANCE_LEVEL
 from .timeline import Stretch, absences, stretches
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-
-    from ...faults.occurrence import FaultRecord
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
 
 class Availability:
@@ -43,6 +53,14 @@ class Availability:
             for fault in facts.faults
         ]
         self._stretches = stretches([*faults, *absences(facts)], end, facts.members, facts.system)
+        self._successes = {
+            stretch: {
+                f: track.succeeded_during(stretch.start, stretch.end) for f, track in self._functions.items()
+            }
+            for stretch in filter(self._is_testable, self._stretches)
+        }
+        """For each testable stretch, in order, how often each function was ok."""
+        self._level = SIGNIFICANCE_LEVEL / max(1, len(self._successes) * len(self._functions))
 
     def _is_testable(self, stretch: Stretch) -> bool:
         return stretch.claimed and stretch.end - stretch.start >= self._facts.recovery
@@ -55,16 +73,20 @@ class Availability:
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = defaultdict(set)
         asked = claimed = lasted = 0
+        by_fault, ok_under = self._stretches_by_fault(), defaultdict[str, set[str]](set)
+        for fault in self._facts.faults:
+            for stretch in filter(self._is_testable, by_fault[fault.id]):
+                ok_under[fault.fault].update(f for f, count in self._successes[stretch].items() if count)
         for fault in self._facts.faults:
             if fault.began is None or fault.ended is None:
                 continue
-            during = self._during(fault)
+            during = by_fault[fault.id]
             lasted += 1
             claimed += any(stretch.claimed for stretch in during)
             for stretch in filter(self._is_testable, during):
                 asked += 1
-                absent[fault.id] |= without_any(self._successes(stretch))
-                if unserved := self._unserved(stretch, self._under(fault.fault)) or self._given_up(stretch):
+                absent[fault.id] |= without_any(self._successes[stretch])
+                if unserved := self._unserved(stretch, ok_under[fault.fault]) or self._given_up(stretch):
                     missing[fault.id] = unserved
         counts = {"asked": asked, "claimed": claimed, "of": lasted}
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
@@ -74,16 +96,20 @@ class Availability:
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = {}
         asked = 0
-        testable = list(filter(self._is_testable, self._stretches))
+        testable = list(self._successes)
+        last_ok = {
+            f: stretch.start for stretch in testable for f, count in self._successes[stretch].items() if count
+        }
         for fault in self._facts.faults:
-            later = [each for each in testable if fault.cleared is not None and each.start >= fault.cleared]
-            if not later:
+            cleared = FOREVER if fault.cleared is None else fault.cleared
+            following = bisect_left(testable, cleared, key=lambda stretch: stretch.start)
+            if following == len(testable):
                 continue
+            stretch = testable[following]
             asked += 1
-            absent[fault.id] = without_any(self._successes(later[0]))
-            unserved = self._unserved(later[0], later[1:])
-            in_time = Span(later[0].start, later[0].start + self._time_to_recover)
-            if not any(track.succeeded_during(*in_time) for track in self._functions.values()):
+            absent[fault.id] = without_any(self._successes[stretch])
+            unserved = self._unserved(stretch, [f for f, start in last_ok.items() if start > stretch.start])
+            if self._was_silent(Span(stretch.start, stretch.start + self._time_to_recover)):
                 unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
                 missing[fault.id] = unserved
@@ -124,40 +150,63 @@ class Availability:
             for attempts in serving if serving and self._facts.nodes else by_node:
                 yield from attempts
 
-    def _under(self, kind: str) -> Iterator[Stretch]:
-        """Yield the testable stretches in which a fault of this kind was on."""
-        for fault in self._facts.faults:
-            if fault.fault == kind:
-                yield from filter(self._is_testable, self._during(fault))
+    def _stretches_by_fault(self) -> dict[str, list[Stretch]]:
+        """Return by id the stretches in which a fault was on, and had not begun to end."""
+        ends = {fault.id: fault.ended for fault in self._facts.faults if fault.ended is not None}
+        by_fault = defaultdict(list)
+        for stretch in self._stretches:
+            for fault in stretch.active:
+                if fault in ends and stretch.end <= ends[fault]:
+                    by_fault[fault].append(stretch)
+        return by_fault
 
-    def _during(self, fault: FaultRecord) -> list[Stretch]:
-        if fault.ended is None:
-            return []
-        return [each for each in self._stretches if fault.id in each.active and each.end <= fault.ended]
+    def _was_silent(self, span: Span) -> bool:
+        """Return whether nothing was ok in a span, although clients asked or waited for an answer."""
+        tracks = self._functions.values()
+        if any(track.succeeded_during(*span) for track in tracks):
+            return False
+        # What was sent at the last moment had no time to succeed.
+        in_time = max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
+        return any(track.within(*span) or track.open_during(in_time, in_time) for track in tracks)
 
-    def _unserved(self, stretch: Stretch, alike: Iterable[Stretch]) -> list[str]:
-        """Return the functions that were not ok in a stretch.
+    def _unserved(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
+        """Return the functions that were tried in vain in a stretch. Some were ok in stretches like it."""
+        counts = self._successes[stretch]
+        if not any(counts.values()):
+            return list(counts) if self._was_silent(Span(stretch.start, stretch.end)) else []
+        expected = set(unseen(self._functions, counts)).difference(ok_elsewhere)
+        in_vain = [f for f, count in counts.items() if not count and self._tries(f, stretch)]
+        return [f for f in in_vain if f in expected or self._was_singled_out(f, stretch)]
 
-        One that happened not to be tried there is excused if it was ok in one of the stretches `alike`.
-        """
-        counts = self._successes(stretch)
-        unserved = unseen(self._functions, counts)
-        beyond_chance = unseen(self._functions, counts, LEVEL_OF_ONE_AMONG_MANY)
-        untried = {f for f in unserved if f not in beyond_chance and not self._was_tried(f, stretch)}
-        if not untried:
-            return unserved
-        ok_elsewhere = {f for similar in alike for f, count in self._successes(similar).items() if count}
-        return [f for f in unserved if f not in untried & ok_elsewhere]
-
-    def _successes(self, stretch: Stretch) -> dict[str, int]:
-        return {f: track.succeeded_during(stretch.start, stretch.end) for f, track in self._functions.items()}
-
-    def _was_tried(self, f: str, stretch: Stretch) -> bool:
-        """Return whether some attempt ended within a stretch, or had the time to."""
-        return any(
-            min(attempt.ended, attempt.invoked + IN_FLIGHT) <= stretch.end
+    def _tries(self, f: str, stretch: Stretch) -> list[Attempt]:
+        """Return the attempts that ended within a stretch, or had the time to."""
+        return [
+            attempt
             for attempt in self._functions[f].invoked_during(stretch.start, stretch.end)
-        )
+            if min(attempt.ended, attempt.invoked + IN_FLIGHT) <= stretch.end
+        ]
+
+    def _was_singled_out(self, f: str, stretch: Stretch) -> bool:
+        """Return whether it is no chance that all attempts of a function failed, once another had been ok."""
+        others = [attempt for name in self._functions if name != f for attempt in self._tries(name, stretch)]
+        back = min((attempt.invoked for attempt in others if attempt.status == "ok"), default=FOREVER)
+        tries = [attempt for attempt in self._tries(f, stretch) if attempt.invoked >= back]
+        owed_from = stretch.start + self._facts.recovery
+        if len(tries) < MIN_REFUSALS and all(attempt.invoked < owed_from for attempt in tries):
+            return False  # reads may be back before writes are
+        beside = _not_ok([attempt for attempt in others if attempt.invoked >= back])
+        failed = Share(len(tries), len(tries))
+        return all(chance_of_rise(usual, failed) < self._level for usual in (beside, self._usual_shares[f]))
+
+    @cached_property
+    def _usual_shares(self) -> dict[str, Share]:
+        """By function, how often it was not ok in the stretches in which it worked, once it had begun to."""
+        shares = dict.fromkeys(self._functions, Share(0, 0))
+        for stretch in self._stretches:
+            for f, track in self._functions.items():
+                attempts = track.within(stretch.start, stretch.end) if stretch.claimed else []
+                shares[f] += _not_ok(list(dropwhile(lambda attempt: attempt.status != "ok", attempts)))
+        return shares
 
     def _given_up(self, stretch: Stretch) -> list[str]:
         """Return the functions that were served only at first, as until a dead leader's lease ends."""
@@ -174,11 +223,14 @@ class Availability:
         return given_up
 
     def _is_no_chance(self, f: str, stretch: Stretch, last: Attempt) -> bool:
-        """Return whether other functions were not served after the last success of one, or far more often."""
-        counts = {
-            name: track.succeeded_during(last.ended, stretch.end) for name, track in self._functions.items()
-        }
-        return f in unseen(self._functions, counts)
+        """Return whether no function was ok after the last success of one, or that one alone failed."""
+        if not any(track.succeeded_during(last.ended, stretch.end) for track in self._functions.values()):
+            return True
+        return self._was_singled_out(f, stretch._replace(start=last.ended))
+
+
+def _not_ok(attempts: Sequence[Attempt]) -> Share:
+    return Share(sum(attempt.status != "ok" for attempt in attempts), len(attempts))
 
 
 def gate_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> Gate:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import dataclass, field, replace
-from functools import cached_property
-from typing import TYPE_CHECKING, NamedTuple
+from functools import cached_property, wraps
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, TypeVarTuple
 
 from splitbrain.systems.contract import SECOND
 
@@ -13,7 +14,7 @@ from .attempts import FOREVER, READ_ONLY_TXN, Attempts, Track
 from .thresholds import ASKED_SHARE_OF_OLD_RUNS, real_patience
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
     from ...backends.lives import NodeRecord
     from ...faults.occurrence import FaultRecord
     from ...spec.ending import Ending
+
+Arguments = TypeVarTuple("Arguments")
+Result = TypeVar("Result")
 
 HEALTH = "health"
 """The function of a container's health check."""
@@ -76,6 +80,8 @@ class Facts:
     """Whether a run without faults served on the same machine throughout this one (`second_runs.py`)."""
     errors: Sequence[str] = ()
     """The harness's own."""
+    results: dict[object, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
+    """What the functions with `once_for_facts` have returned."""
 
     # What the system claims.
 
@@ -128,7 +134,7 @@ class Facts:
     def quiet(self) -> list[Span]:
         """The spans without a fault. The first is that before all faults, even if it is empty."""
         faulty = sorted(
-            Span(start, FOREVER if fault.cleared is None else fault.cleared)
+            (start, FOREVER if fault.cleared is None else fault.cleared)
             for fault in self.faults
             if (start := self.injection_of(fault)) is not None
         )
@@ -138,6 +144,11 @@ class Facts:
                 spans.append(Span(quiet_since, start))
             quiet_since = max(quiet_since, end)
         return spans
+
+    @cached_property
+    def ended_faults(self) -> list[FaultRecord]:
+        """The faults that have ended, in that order."""
+        return sorted((fault for fault in self.faults if fault.ended is not None), key=attrgetter("ended"))
 
     @property
     def had_faults(self) -> bool:
@@ -185,6 +196,19 @@ class Facts:
             return None  # it has no port and no health check, so an operation shows only that it runs
         served = self.attempts.by_node[node].first_served(since)
         return None if served is None else served.ended
+
+
+def once_for_facts(function: Callable[[Facts, *Arguments], Result]) -> Callable[[Facts, *Arguments], Result]:
+    """Keep the results of a function that goes through a whole run, and that rules call for each fault."""
+
+    @wraps(function)
+    def kept(facts: Facts, /, *arguments: *Arguments) -> Result:
+        if (function, arguments) not in facts.results:
+            facts.results[function, arguments] = function(facts, *arguments)
+        result: Result = facts.results[function, arguments]
+        return result
+
+    return kept
 
 
 def claims_to_serve(system: type[System]) -> bool:

@@ -1,15 +1,14 @@
 """Accounts for the kinds of operation that a sanity check did not see, and excused.
 
-A *gap* is a span, such as one fault, that lacks a kind of operation. Operations are drawn at random, so a
-check may put that down to chance (`attempts.unseen`). The run has then not tested that kind there, so the
-check records all its gaps, and a pass names them.
+A *gap* is a span, such as one fault, that lacks a kind of operation. A run asks its workload for each kind
+(`runner/every_kind.py`), but all clients may be waiting, the rate may be low, or the workload may not listen.
+The run has then not tested that kind there, so the check records all its gaps, and a pass names them.
 
 A gap, say of deletes, is excused as follows:
 
-- If there were so few operations that chance leaves the gap at least once in 100 times.
-- More leniently, down to once in a million times, if no client tried a delete around one fault among many.
-  Deletes must then have passed the same check under a like fault or, for `served-after-faults`, later in the
-  run.
+- If no client sent a delete there. But a run in which no kill at all met a delete has tested too little,
+  unless it had so few operations that chance does that once in 100 times.
+- If the few deletes that were sent may have failed by chance (`availability.py`).
 - Never if no delete succeeded in the whole run, and one failed without a fault or a conflict to explain it.
 """
 
@@ -64,7 +63,12 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
         return []
     kind_of = {fault.id: fault.fault for fault in faults}
     # A gap under every kill says the same of each one.
-    gaps = [gap for gap in gaps if (gap[0], f"any {kind_of.get(gap[1])}", gap[2]) not in gaps]
+    lacking = {(check, span): kinds for check, span, kinds in gaps}
+    gaps = [
+        (check, span, kinds)
+        for check, span, kinds in gaps
+        if lacking.get((check, f"any {kind_of.get(span)}")) != kinds
+    ]
     names = {fault.id: f"the {fault.fault} at {(fault.began or 0) / SECOND:.1f} s" for fault in faults}
     clauses = [
         CLAUSES[check].format(kinds=listed(kinds, "or"), span=names.get(span, span))

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
-from .facts import LOAD
+from .facts import LOAD, once_for_facts
 from .thresholds import SETTLE
 
 if TYPE_CHECKING:
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from .facts import Facts
 
 
+@once_for_facts
 def misses(facts: Facts) -> dict[str, str]:
     """Return why each fault that found none of its servers at work tested nothing, by its id."""
     if facts.strikes_messages:
@@ -35,7 +37,7 @@ def misses(facts: Facts) -> dict[str, str]:
 
 
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
-    lives = [life for life in node.lives if life.started <= time]
+    lives = node.lives[: bisect_right(node.lives, time, key=lambda life: life.started)]
     if not lives or (lives[-1].finished and lives[-1].end <= time):
         return False
     if node.name in facts.jobs:

@@ -21,9 +21,11 @@ as long, or while they only hit clients that are slow to connect.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from itertools import groupby
+from operator import attrgetter
 from statistics import median
 from typing import TYPE_CHECKING
 
@@ -33,9 +35,9 @@ from splitbrain.checkers.values import listed
 from ...verdict import Aside, Cause
 from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
-from .facts import Facts, Span
+from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import able_to_serve, calm_spans, most_at_once, owes_service
+from .service import able_to_serve, owes_service, serving_at_once
 from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
@@ -51,10 +53,12 @@ from .thresholds import (
     UNEXPLAINED_SHARE,
     USUAL_REFUSALS,
 )
-from .timeline import OwedSpan, owed_spans
+from .timeline import OwedSpan, owed_now, owed_spans
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
+
+    from ...faults.occurrence import FaultRecord
 
 PARTS_OF_A_DOUBT, PARTS_OF_A_PROOF = 2, 4
 """A rise lasts if it shows in each of so many equal parts of its window. One burst of errors does not."""
@@ -139,6 +143,8 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
     reasons: Counter[str] = Counter()
     for span in owed_spans(facts) if owes_service(facts) else ():
         window = Span(span.start, span.end)
+        if not _has_failures(facts, window, span.nodes):
+            continue
         counted = {id(attempt) for attempt in _counted(facts, window, span.nodes)}
         for node in span.nodes & facts.attempts.by_node.keys():
             back = _back_at(facts, node, window)
@@ -168,10 +174,9 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     This is what a run waits for. It also looks at the time in which the system may still be recovering, since
     a run that sees no failure then does not wait for the rest.
     """
-    spans = owed_spans(facts)
-    if not spans or spans[-1].faults or spans[-1].end < facts.now:
+    span = owed_now(facts)
+    if span is None:
         return None
-    span = spans[-1]
     since_change = Span(span.changed, span.end)
     recent = _recent(_counted(facts, since_change, span.nodes), span)
     rises = _rises(facts, _without_broken_keys(recent), since_change, span.nodes)
@@ -232,6 +237,7 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
     clear = [
         rise
         for window in _windows(span)
+        if _has_failures(facts, window, span.nodes)
         for rise in _rises(facts, _counted(facts, window, span.nodes), window, span.nodes)
         if rise.is_clear
     ]
@@ -270,6 +276,11 @@ def _windows(span: OwedSpan) -> Iterator[Span]:
 # Which attempts count.
 
 
+def _has_failures(facts: Facts, window: Span, nodes: Collection[str]) -> bool:
+    """Return whether a window deserves a closer look. Nearly all of a long run's don't."""
+    return any(not attempt.served and attempt.node in nodes for attempt in facts.attempts.all.within(*window))
+
+
 def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
     """Return the attempts through some nodes in a window, without the failures that are set aside."""
     counted: list[Attempt] = []
@@ -288,18 +299,27 @@ def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt
 
 def _back_at(facts: Facts, node: str, window: Span) -> int:
     """Return when a node first served since the last fault that hit it, or 0 if none has."""
-    hits = [
-        fault.ended
-        for fault in facts.faults
-        if fault.ended is not None and fault.ended <= window.start
-        if node in fault.nodes or any(node in link for link in fault.impaired)
-    ]
-    if not hits:
+    faults = facts.ended_faults
+    earlier = range(bisect_right(faults, window.start, key=attrgetter("ended")))
+    if not _was_ever_hit(facts, node):
         return 0
-    served = facts.attempts.by_node[node].first_served(max(hits))
+    hit = next((faults[place] for place in reversed(earlier) if _hits(faults[place], node)), None)
+    if hit is None:
+        return 0
+    served = facts.attempts.by_node[node].first_served(hit.ended or 0)
     return FOREVER if served is None else served.invoked
 
 
+def _hits(fault: FaultRecord, node: str) -> bool:
+    return node in fault.nodes or any(node in link for link in fault.impaired)
+
+
+@once_for_facts
+def _was_ever_hit(facts: Facts, node: str) -> bool:
+    return any(_hits(fault, node) for fault in facts.faults)
+
+
+@once_for_facts
 def _baseline(facts: Facts) -> list[Attempt]:
     """Return the attempts before the faults, without the failures of a cluster that was still starting."""
     span = facts.before_faults
@@ -319,7 +339,7 @@ def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]
         yield from (attempt for attempts in by_node.values() for attempt in attempts)
         return
     absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
-    at_once = most_at_once(tracks.values(), calm_spans(facts))
+    at_once = serving_at_once(facts, kind)
     needed = max(1, at_once - absent) if at_once < len(tracks) else len(tracks)
     for node, attempts in by_node.items():
         for is_served, group in groupby(attempts, lambda attempt: attempt.served):

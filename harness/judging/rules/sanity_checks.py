@@ -5,10 +5,10 @@ Each has a name, a result and its observations. A failed one turns valid into un
 invalid. `verdict.GATES` says what each one asks, and `availability.py` has those on service.
 
 "During a fault" needs a definition for faults as short as a message, and for outages in which every client
-waits. Each fault must overlap some operation, and one of at least a second must overlap every kind. So must
-all faults of one kind together, if they total a second. A kind is excused only if so few operations were
-counted that it may be missing by chance, and never if none was counted. A run has many faults, so a single
-one is allowed more bad luck than all of its kind together.
+waits. The faults of one kind together must overlap some operation, and every kind of operation if they total
+a second. A kind is excused only if so few operations were counted that it may be missing by chance. What a
+single fault has not met is only a gap (`gaps.py`), or else a run would be the less likely to pass the more
+faults it has.
 
 The faults of a dense plan hide each other, and wait for effects that may not come. So they count as one:
 some must have taken effect, and the run claims only those.
@@ -30,7 +30,7 @@ from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import effective_faults, misses
 from .service import calm_spans
-from .thresholds import LEVEL_OF_ONE_AMONG_MANY, LONG_FAULT
+from .thresholds import LONG_FAULT
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -220,15 +220,13 @@ def _attempted(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[
     for (name, fault), (start, end) in asked.items():
         windows[fault].append((start, end))
         counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
-        if not any(counts.values()):
-            missing[name] = ["any operation"]
-        elif end - start >= LONG_FAULT:
+        if end - start >= LONG_FAULT or not any(counts.values()):
             untried[name] = without_any(counts)
-            if absent := not_tried(kinds, counts, LEVEL_OF_ONE_AMONG_MANY):
-                missing[name] = absent
     for fault, spans in windows.items():
-        if sum(end - start for start, end in spans) >= LONG_FAULT:
-            counts = {kind: sum(each.open_during(*span) for span in spans) for kind, each in kinds.items()}
+        counts = {kind: sum(track.open_during(*span) for span in spans) for kind, track in kinds.items()}
+        if not any(counts.values()):
+            missing |= {name: ["any operation"] for name, kind in asked if kind == fault}
+        elif sum(end - start for start, end in spans) >= LONG_FAULT:
             if len(spans) > 1:
                 untried[f"any {fault}"] = without_any(counts)
             if absent := not_tried(kinds, counts):

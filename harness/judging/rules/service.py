@@ -21,7 +21,7 @@ from splitbrain.systems.topology import Up
 from ...verdict import Cause
 from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
-from .facts import HEALTH, Facts, Span
+from .facts import HEALTH, Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MIN_REFUSALS
 
@@ -110,7 +110,7 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
     if not refusing:
         return None
     stopped = len(facts.tracks[kind]) - len(tracks)
-    needed = max(1, most_at_once(facts.tracks[kind].values(), calm_spans(facts)) - stopped)
+    needed = max(1, serving_at_once(facts, kind) - stopped)
     standbys = _standbys(facts, kind)
     if len(serving) >= needed and len(refusing) <= len(standbys):
         return None
@@ -142,16 +142,25 @@ def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bo
     return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
 
 
-def calm_spans(facts: Facts) -> list[Span]:
-    """Return the spans without a fault, but not their start: an old leader may serve beside the new one."""
-    later = [Span(start + facts.recovery, end) for start, end in facts.quiet[1:]]
-    return [facts.before_faults, *later]
+def calm_spans(facts: Facts) -> Iterator[Span]:
+    """Yield the spans without a fault, but not their start: an old leader may serve beside the new one."""
+    yield facts.before_faults
+    recovery = facts.recovery
+    yield from (Span(start + recovery, end) for start, end in facts.quiet[1:] if start + recovery <= end)
 
 
-def most_at_once(tracks: Iterable[Track], spans: Sequence[Span]) -> int:
+@once_for_facts
+def serving_at_once(facts: Facts, kind: str) -> int:
+    """Return how many nodes were seen to serve a kind of operation at the same time, without a fault."""
+    return most_at_once(facts.tracks[kind].values(), calm_spans(facts))
+
+
+def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
     """Return how many nodes were seen to serve at the same time, within one of some spans."""
     tracks, most = list(tracks), 0
     for span in spans:
+        if most == len(tracks):
+            break
         asked = [attempts for track in tracks if (attempts := track.within(*span))]
         if span.start == 0 and all(attempt.served for attempts in asked for attempt in attempts):
             most = len(asked)  # nobody refused, so there is no role that could have moved
@@ -184,7 +193,7 @@ def holders_of_a_role(facts: Facts) -> int | None:
     """Return how many nodes serve at a time, if the others stand by."""
     if not facts.tracks or not all(_standbys(facts, kind) for kind in facts.tracks):
         return None
-    return max(1, *(most_at_once(tracks.values(), calm_spans(facts)) for tracks in facts.tracks.values()))
+    return max(1, *(serving_at_once(facts, kind) for kind in facts.tracks))
 
 
 def _standbys(facts: Facts, kind: str) -> set[str]:

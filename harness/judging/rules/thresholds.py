@@ -57,9 +57,6 @@ MIN_SHARE_OF_FIRST_LIFE = 0.5
 
 SIGNIFICANCE_LEVEL = 0.01
 """A kind of operation that is missing from a span is put down to chance only if that is this probable."""
-LEVEL_OF_ONE_AMONG_MANY = 0.000_001
-"""The same for one of a run's spans, if others like it had that kind. Clients that wait out an outage try
-only some dozens of operations. At the level above, one correct run in ten with ten outages is unknown."""
 LONG_FAULT = SECOND
 """A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
 IN_FLIGHT = SECOND // 2

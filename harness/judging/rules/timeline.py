@@ -7,6 +7,8 @@ checked in stretches that are at least as long, if the system claims to serve wi
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections import deque
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -15,6 +17,7 @@ from msgspec.structs import replace
 from ...faults.claims import implied_weather
 from ...faults.occurrence import FaultRecord
 from ...spec.reach import Reach
+from .facts import once_for_facts
 from .healthy_spans import Serving
 
 if TYPE_CHECKING:
@@ -45,47 +48,55 @@ class OwedSpan(NamedTuple):
     faults: tuple[str, ...]
 
 
+@once_for_facts
 def owed_spans(facts: Facts) -> list[OwedSpan]:
     """Return the stretches of a real run after its first fault in which the system claims to serve.
 
     Each `start` is the time for a recovery after the change, so it may lie beyond the `end`.
     """
+    return _owed_spans(facts, facts.faults, facts.quiet[0].end)
+
+
+def owed_now(facts: Facts) -> OwedSpan | None:
+    """Return the last of the `owed_spans` if it has no fault, and still lasts."""
+    if facts.after_faults is None:
+        return None
+    spans = _owed_spans(facts, (), facts.after_faults.start)
+    return spans[-1] if spans and not spans[-1].faults and spans[-1].end >= facts.now else None
+
+
+def _owed_spans(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list[OwedSpan]:
+    """Return the spans from one change on. `faults` has at least those that were on since then."""
     if not facts.nodes or not facts.had_faults:
         return []
     end = facts.now if facts.ending is None or facts.ending.final is None else facts.ending.final
-    records = [_with_full_extent(facts, fault) for fault in facts.faults]
+    records = [_with_full_extent(facts, fault) for fault in faults]
     records += absences(facts, with_restarts=True)
     times = {time for record in records for time in (record.began, record.ended, record.cleared)}
-    changes = sorted(time for time in times if time is not None and facts.quiet[0].end <= time < end)
+    changes = sorted(time for time in {since, *times} if time is not None and since <= time < end)
     serving, spans = Serving(facts.members, facts.system), []
-    for changed, stop in pairwise([*changes, end]):
-        on = _active(records, changed)
-        if not all(_is_served_under(facts, fault, changed) for fault in on):
+    tolerated = facts.system.tolerated() if records else ()
+    of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
+    for (changed, stop), on in zip(pairwise([*changes, end]), _active(records, changes), strict=True):
+        if not all(fault.fault in tolerated and _is_served_under(facts, fault, changed) for fault in on):
             continue
         # Of several sets with which it could serve, the system may choose any.
         if sets := serving.sets(disturbed_by(on, changed)):
             start = changed + facts.recovery + facts.skip_idle
             nodes = frozenset.intersection(*sets)
-            nodes |= _keeping_their_role(
-                facts, {fault.id for fault in on}, nodes, changed + facts.recovery, stop
-            )
+            touched = {node for fault in on if fault.id in of_unknown_effect for node in fault.nodes}
+            nodes |= _keeping_their_role(facts, touched, nodes, changed + facts.recovery, stop)
             spans.append(OwedSpan(changed, start, stop, nodes, tuple(fault.id for fault in on)))
     return spans
 
 
 def _keeping_their_role(
-    facts: Facts, faults: Collection[str], others: Collection[str], start: int, end: int
+    facts: Facts, touched: Collection[str], others: Collection[str], start: int, end: int
 ) -> set[str]:
     """Return the nodes under maintenance or the like that serve a kind of operation which the others don't.
 
     Such a fault need not depose a leader. Its followers then go on refusing, and only it can tell an outage.
     """
-    touched = {
-        node
-        for fault in facts.faults
-        if fault.id in faults and not (fault.silent or fault.impaired)
-        for node in fault.nodes
-    }
     return {
         node
         for tracks in facts.tracks.values()
@@ -102,19 +113,21 @@ def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
 
 
 def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
-    """Return whether a fault that is on at some time leaves the system's claim to serve in force."""
+    """Return whether a tolerated fault that is on at some time leaves the claim to serve in force."""
     is_ending = fault.ended is not None and fault.ended <= time
     if is_ending or "served-during-faults" in facts.system.skipped_gates:
         return False
-    return fault.fault in facts.system.tolerated() and bool(fault.silent or fault.impaired)
+    return bool(fault.silent or fault.impaired)
 
 
 def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
     """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
     for node in facts.nodes.values():
+        ups = sorted(life.up for life in node.lives if life.up is not None)
         for life in node.lives:
             if life.left_node_down or (with_restarts and life.restarts):
-                back = next((later.up for later in node.lives if (later.up or 0) > life.end), None)
+                later = bisect_right(ups, life.end)
+                back = ups[later] if later < len(ups) else None
                 yield FaultRecord(
                     f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
                 )
@@ -129,8 +142,8 @@ def stretches(
         times.update(t for t in (record.began, record.ended, record.cleared) if t is not None and t < end)
     serving = Serving(members, system)
     result, for_safety_only = [], implied_weather(system)
-    for start, stop in pairwise(sorted(times)):
-        on = _active(records, start)
+    changes = sorted(times)
+    for (start, stop), on in zip(pairwise(changes), _active(records, changes[:-1]), strict=True):
         claimed = bool(serving.sets(disturbed_by(on, start), certain=False))
         claimed &= all(record.fault not in for_safety_only for record in on)
         result.append(Stretch(start, stop, frozenset(record.id for record in on), claimed))
@@ -149,9 +162,18 @@ def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
     times = {0}
     for record in records:
         times.update(time for time in (record.began, record.cleared) if time is not None)
-    return [disturbed_by(_active(records, time), time) for time in sorted(times)]
+    changes = sorted(times)
+    return [disturbed_by(on, time) for on, time in zip(_active(records, changes), changes, strict=True)]
 
 
-def _active(records: Sequence[FaultRecord], time: int) -> list[FaultRecord]:
-    begun = [record for record in records if record.began is not None and record.began <= time]
-    return [record for record in begun if record.cleared is None or record.cleared > time]
+def _active(records: Sequence[FaultRecord], times: Sequence[int]) -> Iterator[list[FaultRecord]]:
+    """Yield the faults that are on at each of some rising times, in the order of `records`."""
+    coming = deque(
+        sorted((fault.began, place) for place, fault in enumerate(records) if fault.began is not None)
+    )
+    on: list[int] = []
+    for time in times:
+        while coming and coming[0][0] <= time:
+            on.append(coming.popleft()[1])
+        on = sorted(place for place in on if (cleared := records[place].cleared) is None or cleared > time)
+        yield [records[place] for place in on]

@@ -142,7 +142,7 @@ class Stage:
             phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
         self._killed.clear()
         return phases.nemesis.status.is_done and all(
-            record.has_ended for record in phases.nemesis.status.records
+            kill.has_ended for kill in phases.nemesis.status.occurrences.values()
         )
 
     def _run_until(self, is_over: Callable[[], object], deadline: int) -> None:
@@ -169,7 +169,8 @@ class Stage:
         kill = PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, now / SECOND, target=(node,))
         nemesis.deliver(AddFault(kill), now)
         self._run_until(
-            lambda: nemesis.status.records[-1].began is not None, self.now() + round(KILL_SECONDS * SECOND)
+            lambda: nemesis.status.occurrences[kill.id].began is not None,
+            self.now() + round(KILL_SECONDS * SECOND),
         )
         self._killed[node] = self.now()
 

@@ -1,0 +1,86 @@
+"""The faults and processes of a run that is under way: all of them, or only the recent ones.
+
+Between two faults the controller asks the judge many times whether to go on, and meanwhile sends no request.
+The answer depends on how the system behaved before the faults, and on how it does now. So the judge is shown
+the recent faults, and one that stands for all earlier ones. Its work is then the same in each hour of a run.
+An earlier fault may hold an excuse, so whatever would end the run is asked again with all of them.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from ..faults.occurrence import FaultRecord
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..backends.lives import NodeRecord
+    from ..faults.status import PlanStatus
+
+RECENT_FAULTS = 32
+"""About a minute of faults."""
+
+
+class FaultRecords:
+    """Follows the status of a nemesis. The record of a fault that is over is made only once."""
+
+    def __init__(self, status: PlanStatus) -> None:
+        self._status = status
+        self._past: list[FaultRecord] = []
+        self._earlier: FaultRecord | None = None
+        """Stands for the past faults that are not recent."""
+
+    def all(self) -> list[FaultRecord]:
+        """Return the record of each fault so far."""
+        self._catch_up()
+        return [*self._past, *self._current()]
+
+    def recent(self) -> list[FaultRecord]:
+        """Return the same, with one record in place of the earlier ones."""
+        self._catch_up()
+        earlier = [] if self._earlier is None else [self._earlier]
+        return [*earlier, *self._past[-RECENT_FAULTS:], *self._current()]
+
+    def recent_lives(self, nodes: Mapping[str, NodeRecord]) -> Mapping[str, NodeRecord]:
+        """Return the nodes without the processes that came and went during the earlier faults."""
+        self._catch_up()
+        if self._earlier is None:
+            return nodes
+        began, cleared = self._earlier.began or 0, self._earlier.cleared or 0
+        recent = {}
+        for name, node in nodes.items():
+            first_hit = bisect_left(node.lives, began, key=lambda life: life.started)
+            last_hit = bisect_left(node.lives, cleared, key=lambda life: life.started) - 1
+            recent[name] = replace(
+                node, lives=node.lives[:first_hit] + node.lives[max(first_hit, last_hit) :]
+            )
+        return recent
+
+    def _current(self) -> list[FaultRecord]:
+        return [fault.record() for fault in self._status.current]
+
+    def _catch_up(self) -> None:
+        for fault in self._status.past[len(self._past) :]:
+            self._past.append(fault.record())
+            if len(self._past) > RECENT_FAULTS:
+                oldest = self._past[-RECENT_FAULTS - 1]
+                self._earlier = _merged(self._earlier or oldest, oldest)
+
+
+def _merged(*faults: FaultRecord) -> FaultRecord:
+    """Return a fault that spans some others. It has the id of the first, by which its injection is found."""
+    first = min(faults, key=lambda fault: fault.began or 0)
+    nodes = {node for fault in faults for node in chain(fault.nodes, *fault.impaired)}
+    return FaultRecord(
+        first.id,
+        "earlier faults",
+        tuple(sorted(nodes)),
+        began=first.began,
+        ended=max(fault.ended or 0 for fault in faults),
+        cleared=max(fault.cleared or 0 for fault in faults),
+    )
