@@ -15,6 +15,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID, HostsAwayError, UnavailableFaultError
+from .support.slow_steps import SlowStep, shown_by
 from .support.state import undo_folder
 from .support.terminal import filtered_output
 
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
 
 OF_FILES = ("check", "explain", "verify")
 """Short-lived subcommands. By default, garbage collection would take a fifth of a small check."""
+OF_ONE_RUN = (*OF_FILES, "run", "replay", "report")
+"""Subcommands that show their slow steps. The others have one progress line for all their runs."""
 BACKENDS_AS_FLAGS = ("--sim", "--local", "--netns")
 GC_THRESHOLD = 50_000
 """Their collection threshold, instead of Python's 700. They also skip the collection at exit."""
@@ -44,13 +47,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
         from .support.hash_seed import allow_restart
 
         allow_restart()
-    with filtered_output():
+    with filtered_output(), shown_by(_show_step if words and words[0] in OF_ONE_RUN else None):
         if words[:1] != ["clean"]:
             _tell_of_leftovers()
         code = _main(words)
     if is_brief:
         gc.freeze()
     return code
+
+
+def _show_step(step: SlowStep) -> contextlib.AbstractContextManager[None]:
+    from .report.check_progress import showing_step  # noqa: PLC0415  keeps --help fast
+
+    return showing_step(step)
 
 
 def _tell_of_leftovers() -> None:

@@ -238,6 +238,7 @@ class Verdict:
                     check["method"],
                     check["reason"],
                     check_violations,
+                    seconds=check.get("seconds", 0.0),
                     cause=check.get("cause", ""),
                 )
             )
@@ -252,7 +253,7 @@ class Verdict:
         )
         asides = document.get("asides", ())
         return cls(
-            **{name: document[name] for name in (*plain, "replay", "context") if name in document},
+            **{name: document[name] for name in (*plain, "replay", "context", "trace") if name in document},
             remarks=[
                 Aside(remark) if place in asides else remark
                 for place, remark in enumerate(document.get("remarks", ()))

@@ -19,6 +19,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.repeated_notes import OMITTED
 
 from ..values import freeze, show
 
@@ -64,6 +65,8 @@ def _gaps(notes: Sequence[NodeNote]) -> Iterator[Broken]:
             before = note
         elif note.kind == INSTALLED and before is not None:
             before = max(before, note, key=_slot)
+        elif note.kind == OMITTED:
+            before = None  # the slots in between were checked at an earlier restart
 
 
 def _slot(note: NodeNote) -> int:

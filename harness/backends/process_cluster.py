@@ -69,6 +69,7 @@ def stepped(
     watch: Sequence[str] = (),
     *,
     may_fork: bool = False,
+    omits_repeats: bool = False,
 ) -> Setup:
     """Return the setup of nodes that our runtime steps. `watch` lists the note kinds that `poll` forwards."""
     launches: dict[str, Launch] = {
@@ -81,7 +82,13 @@ def stepped(
         }
         for name, role, *_ in members
     }
-    config = {"members": members, "system": system.reference, "bugs": bugs, "watch": watch}
+    config = {
+        "members": members,
+        "system": system.reference,
+        "bugs": bugs,
+        "watch": watch,
+        "omits_repeats": omits_repeats,
+    }
     return Setup(launches, NodeClients(), system, config)
 
 

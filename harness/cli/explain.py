@@ -91,9 +91,16 @@ def explain(
             return json.dumps({**document, "explanation": paragraph(document)}, default=str)
         return render_explanation(with_context(verdict), verdict.history, verdict.certificate)
 
-    return answer(
-        file, CheckOptions(**options), Files(certificate, witness, dot), show, json_output=json_output
-    )
+    asked, run = CheckOptions(**options), without_latest(file)
+    if is_run(run) and asked == CheckOptions() and not (certificate or witness or dot):
+        from ..judging.judge import verdict_if_current  # noqa: PLC0415  only a run needs it
+        from .which_code import say_which_code  # noqa: PLC0415  as above
+
+        if (verdict := verdict_if_current(RunDirectory(run))) is not None:
+            say_which_code(run, as_it_was=True)
+            emit(show(verdict))
+            return verdict.exit_code
+    return answer(file, asked, Files(certificate, witness, dot), show, json_output=json_output)
 
 
 def _list_key(path: Path, key: str, around: float | None, options: CheckOptions, *, json_output: bool) -> int:

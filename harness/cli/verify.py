@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN, VALID
+from ..support.slow_steps import slow_step
 from .help import option
 from .options import BUDGET, PATH, emit, json_option
 
@@ -54,8 +55,9 @@ def verify(
     from ..report.verification import render_of_run, render_verification
 
     def check(path: Path, history: Path) -> tuple[Verification, dict[str, Any]]:
-        proof = verifying.read_certificate(path, history)
-        found = verifying.verify(proof, history, timeout=timeout, max_memory=max_memory)
+        with slow_step(f"verifying {path.name}"):
+            proof = verifying.read_certificate(path, history)
+            found = verifying.verify(proof, history, timeout=timeout, max_memory=max_memory)
         assumed = {name: proof[name] for name in verifying.ASSUMPTIONS if name in proof}
         told = {name: getattr(found, name) for name in ("holds", "reason", "checked")}
         return found, {**told, "kind": proof["kind"], "assumed": assumed}

@@ -26,6 +26,7 @@ from splitbrain.histories.errors import MemoryLimitError
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND
 
+from .. import __version__
 from ..backends.capabilities import FOREIGN, can
 from ..compat.certificates import versioned
 from ..compat.runs import current_notes
@@ -38,8 +39,9 @@ from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import RunSpec, is_quick, settled_at
 from ..support.internal_errors import OptionalSteps
 from ..support.log_lines import telling_lines
+from ..support.slow_steps import SlowStep, slow_step
 from ..support.typed_json import to_json
-from ..verdict import Requirement, Verdict, conclude
+from ..verdict import Cause, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run, check_run
 from .context import context_of
 from .draft import Draft, StoredRun, amendments
@@ -55,7 +57,7 @@ from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
 from .second_runs import second_run_of, without_slow_answers
-from .signatures import first_in_time, signed
+from .signatures import SHRUNK, first_in_time, read_shrunk, signed, with_shrunk
 from .soundness import gates_of_run, why_cut_short
 
 if TYPE_CHECKING:
@@ -83,6 +85,12 @@ def judge(
         UsageError: the directory is not of a run, or its files can't be read.
         MemoryLimitError: its history does not fit into `max_memory_mb`.
     """
+    with slow_step("judging the run") as step:
+        return _judge(directory, DEFAULT_TIMEOUT if timeout is None else timeout, max_memory_mb, step)
+
+
+def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, step: SlowStep) -> Verdict:
+    step.progress = "reading its files (step 1 of 4)"
     record = read_record(directory, as_it_was=True)
     spec = record.spec
     try:
@@ -94,7 +102,8 @@ def judge(
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
     outcome, history, notes = run.outcome, run.history, run.notes
-    recorded, judgement = _check(run, DEFAULT_TIMEOUT if timeout is None else timeout, max_memory_mb)
+    recorded, judgement = _check(run, timeout, max_memory_mb, step)
+    step.progress = "measuring what was tested (step 4 of 4)"
     draft, optional = _draft(run, judgement, edited), OptionalSteps()
     for amend in amendments(run):
         amend(run, draft)
@@ -129,7 +138,7 @@ def judge(
         remarks=ranked_remarks(run, draft, judgement, optional),
         context=draft.context,
         trace=outcome.trace,
-        replay=shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())]),
+        replay=_replay_command(directory, spec),
     )
 
 
@@ -147,6 +156,46 @@ def judge_and_keep(directory: RunDirectory) -> Verdict:
     return verdict
 
 
+def verdict_if_current(directory: RunDirectory) -> Verdict | None:
+    """Return the stored verdict of a run, if this version made the run and none of its files has changed.
+
+    It lacks the contents of its certificates. A check that ran out of time deserves another try.
+    """
+    with suppress(UsageError, OSError, KeyError, TypeError):  # judging it says what is wrong, if that matters
+        record = read_record(directory, as_it_was=True)
+        if record.splitbrain == __version__ and record.outcome is not None and not damage(directory, record):
+            verdict = Verdict.from_json(directory.read("verdict.json"))
+            if Cause.NOT_DECIDED not in (check.cause for check in verdict.checks):
+                return replace(
+                    verdict, run=str(directory.path), replay=_replay_command(directory, record.spec)
+                )
+    return None
+
+
+def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) -> Verdict:
+    """Store what `shrink` has found out about a kind of violation, and bring the verdict up to date."""
+    earlier = read_shrunk(directory)
+    directory.write(SHRUNK, {"version": 1, "kinds": {**earlier, kind: found}})
+    # The remarks on a power cut name the harmful files, and need the history for that.
+    verdict = (
+        None if kind in earlier or found.get("harmful_files") is not None else verdict_if_current(directory)
+    )
+    if verdict is None:
+        return judge_and_keep(directory)
+
+    def amended(violation: Violation) -> Violation:
+        return with_shrunk(violation, found) if violation.kind == kind else violation
+
+    checks = [replace(check, violations=[*map(amended, check.violations)]) for check in verdict.checks]
+    verdict = replace(verdict, checks=checks)
+    directory.write("verdict.json", verdict.to_json())
+    return verdict
+
+
+def _replay_command(directory: RunDirectory, spec: RunSpec) -> str:
+    return shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())])
+
+
 def _read(
     directory: RunDirectory, record: RunRecord, resolved: Resolved, max_memory_mb: int | None
 ) -> StoredRun:
@@ -157,14 +206,18 @@ def _read(
     return StoredRun(directory, record.spec, resolved, outcome, history, notes)
 
 
-def _check(run: StoredRun, timeout: float, max_memory_mb: int | None) -> tuple[RecordedRun, Judgement]:
+def _check(
+    run: StoredRun, timeout: float, max_memory_mb: int | None, step: SlowStep
+) -> tuple[RecordedRun, Judgement]:
     """Gather the facts, run the checkers, and apply the rules."""
     second_run = second_run_of(run.directory)
     facts = stored_facts(run.spec, run.resolved, run.outcome, run.history, run.notes)
     facts = replace(facts, has_served_beside=second_run.served_beside)
     recorded = _for_checkers(run, facts)
+    step.progress = f"checking {len(run.history):,} operations (step 2 of 4)"
     checked = check_run(run.resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
     checked = without_slow_answers(checked, second_run.only_slow)
+    step.progress = "checking the recovery from each fault (step 3 of 4)"
     return recorded, judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
 
 

@@ -67,16 +67,12 @@ def signed(
         signature: dict[str, Any] = {"shape": _shape(evidence)}
         if (seen := _seen(evidence, history)) is not None:
             signature["seen"] = seen
-        if known.get("harmful_files") is not None:
-            signature["files"] = known["harmful_files"]
         if violation.kind == "CRASH" and "status" in evidence:
-            violations.append(_crash(violation, signature))
+            violations.append(with_shrunk(_crash(violation, signature), known))
             continue
         if first_fault is None or (seen is not None and seen < first_fault and _is_whole_story(evidence)):
             signature["needs"] = []
-        elif known.get("needs") is not None:
-            signature["needs"] = known["needs"]
-        violations.append(replace(violation, evidence={**evidence, SIGNATURE: signature}))
+        violations.append(with_shrunk(replace(violation, evidence={**evidence, SIGNATURE: signature}), known))
     # The reason of an isolation check says which levels its first anomaly rules out.
     if not any("anomaly" in violation.evidence for violation in violations):
         violations.sort(key=_rank_in_time)
@@ -85,6 +81,18 @@ def signed(
         violations.sort(key=lambda violation: violation.evidence[SIGNATURE]["shape"] != shape)
     reason = result.reason.replace(result.violations[0].summary, violations[0].summary)
     return replace(result, violations=violations, reason=reason)
+
+
+def with_shrunk(violation: Violation, known: Mapping[str, Any]) -> Violation:
+    """Add what `shrink` has found out about its kind to the signature of a violation, if it has one."""
+    if SIGNATURE not in violation.evidence:
+        return violation
+    signature = dict(violation.evidence[SIGNATURE])
+    if known.get("harmful_files") is not None:
+        signature["files"] = known["harmful_files"]
+    if known.get("needs") is not None and not (violation.kind == "CRASH" and "status" in violation.evidence):
+        signature.setdefault("needs", known["needs"])
+    return replace(violation, evidence={**violation.evidence, SIGNATURE: signature})
 
 
 def first_in_time(results: Sequence[CheckResult]) -> list[CheckResult]:

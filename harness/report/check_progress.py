@@ -1,26 +1,46 @@
-"""The progress line of a long check."""
+"""The progress line of a long check, or of another slow step."""
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from threading import Event, Thread
 from time import monotonic
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from splitbrain.checkers.budget import Budget
 
+    from ..support.slow_steps import SlowStep
+
 FIRST_UPDATE_SECONDS = 2.0
+SLOW_STEP_SECONDS = 5.0
 UPDATE_SECONDS = 0.5
 
 
-@contextmanager
-def telling(path: str, budget: Budget) -> Iterator[None]:
+def telling(path: str, budget: Budget) -> AbstractContextManager[None]:
     """Show the progress of a file's check on standard error, once it takes longer than two seconds."""
+
+    def describe(elapsed: float) -> tuple[str, str]:
+        limit = "" if budget.timeout is None else f" of at most {budget.timeout:g}"
+        return f"checking {path}: {elapsed:.0f}{limit} s; {budget.progress}", ""
+
+    return _showing(describe, FIRST_UPDATE_SECONDS)
+
+
+def showing_step(step: SlowStep) -> AbstractContextManager[None]:
+    """Show a step on standard error, once it takes longer than five seconds."""
+    return _showing(
+        lambda elapsed: (f"{step.title}: {elapsed:.0f} s; {step.progress}", step.progress), SLOW_STEP_SECONDS
+    )
+
+
+@contextmanager
+def _showing(describe: Callable[[float], tuple[str, str]], after: float) -> Iterator[None]:
+    """`describe` takes the seconds so far. It returns the line, and the state whose changes a log shows."""
     done = Event()
-    teller = Thread(target=_tell, args=(path, budget, done), daemon=True)
+    teller = Thread(target=_tell, args=(describe, after, done), daemon=True)
     teller.start()
     try:
         yield
@@ -29,17 +49,16 @@ def telling(path: str, budget: Budget) -> Iterator[None]:
         teller.join()
 
 
-def _tell(path: str, budget: Budget, done: Event) -> None:
+def _tell(describe: Callable[[float], tuple[str, str]], after: float, done: Event) -> None:
     began = monotonic()
-    if done.wait(FIRST_UPDATE_SECONDS):
+    if done.wait(after):
         return
     from .progress import LiveLine
 
     with LiveLine() as line:
         while True:
             elapsed = monotonic() - began
-            limit = "" if budget.timeout is None else f" of at most {budget.timeout:g}"
-            told = f"checking {path}: {elapsed:.0f}{limit} s; {budget.progress}"
-            line.say(told.rstrip("; "), elapsed)
+            told, state = describe(elapsed)
+            line.say(told.rstrip("; "), elapsed, state=state or None)
             if done.wait(UPDATE_SECONDS):
                 return

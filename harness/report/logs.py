@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.systems.contract import SECOND
 
 from ..agent.exits import without_colours
-from ..support.log_lines import timed
+from ..support.log_lines import lines_near, timed
 from .text import clock, printable, shorten
 
 if TYPE_CHECKING:
@@ -37,11 +37,10 @@ def log_excerpts(
     """Yield an excerpt of each log that isn't empty. `moment` is the violation's, in nanoseconds."""
     for path in (*sorted(directory.nodes.glob("*/node.log")), *directory.nodes.glob("clients.log")):
         near: list[str] = []
+        if moment is not None and outcome is not None and outcome.wall_clock is not None:
+            began, second = outcome.wall_clock, moment / SECOND
+            near = lines_around(lines_near(path, began, second), began, second)
         with path.open("rb") as file:
-            if moment is not None and outcome is not None and outcome.wall_clock is not None:
-                near = lines_around(
-                    (each.decode("utf-8", "replace") for each in file), outcome.wall_clock, moment / SECOND
-                )
             size = file.seek(0, 2)
             file.seek(max(0, size - TAIL_BYTES))
             tail = without_colours(file.read().decode("utf-8", "replace")).rstrip()

@@ -30,6 +30,7 @@ from ..spec.record import Outcome, RunRecord, damage, read_record
 from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness, shrunk_runs
+from ..support.slow_steps import slow_step
 from ..sweep.report.race import race_of
 from ..verdict import GATES
 from .history_data import MICROSECOND
@@ -67,7 +68,8 @@ def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
         UsageError: the directory is not a run, or its files can't be read.
     """
     verdict = kept_verdict(directory)
-    write_text(directory.path / REPORT, render_run_page(directory, verdict))
+    with slow_step("drawing the report"):
+        write_text(directory.path / REPORT, render_run_page(directory, verdict))
     return directory.path / REPORT, verdict
 
 

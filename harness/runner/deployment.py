@@ -100,7 +100,14 @@ class SteppedNodes:
         watch = (*resolved.leader_notes, *resolved.workload.awaited_notes)
         # A library or a program may have threads, and handlers for its exit, so it gets a Python of its own.
         may_fork = not any(issubclass(node, External | Program) for node in resolved.classes.values())
-        return stepped(shipment, resolved.members(spec), spec.bugs, watch, may_fork=may_fork)
+        return stepped(
+            shipment,
+            resolved.members(spec),
+            spec.bugs,
+            watch,
+            may_fork=may_fork,
+            omits_repeats=bool(spec.omits_repeats),
+        )
 
 
 def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[type[System], dict[str, Any]]:

@@ -61,6 +61,9 @@ if TYPE_CHECKING:
 DEFAULT_TIME_LIMIT = 30.0
 """The default duration of the fault phase, in seconds."""
 
+SECONDS_WITH_EVERY_NOTE = 60.0
+"""A longer run leaves out the notes that restarts repeat again and again (`systems/repeated_notes.py`)."""
+
 DEFAULT_RATE = 300.0
 """The default number of operations per second.
 
@@ -159,6 +162,10 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         spec = replace(spec, mix=replace(spec.mix, every_kind=True))
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
     prepared = prepare_again(replace(spec, plan=plan), options.require)
+    if plan.duration > SECONDS_WITH_EVERY_NOTE and all(
+        is_ours(type(promise)) for promise in prepared.resolved.promises
+    ):
+        prepared = dataclasses.replace(prepared, spec=replace(prepared.spec, omits_repeats=True))
     is_open = options.faults is None and options.plan is None and not bugs
     seeded = dataclasses.replace(options, seed=seed) if is_open else None
     return dataclasses.replace(prepared, asked_faults=tuple(asked), with_default_faults=seeded)

@@ -7,6 +7,8 @@ run. Digests are compared first. If they differ, the first differing trace entry
 line that is the likely cause (`nondeterminism.py`, `global_state.py`). State outside the nodes is reported
 even if the traces are equal, since another case may read what this one only wrote.
 
+Of a long run, only the first 200,000 entries are compared. Otherwise the check would triple its time.
+
     python -m splitbrain.simulation.determinism
 
 is the other process. It reads a case, and then requests about it.
@@ -23,6 +25,7 @@ from ast import literal_eval
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from functools import cached_property, partial
+from hashlib import blake2b
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, TextIO
 
@@ -30,6 +33,7 @@ from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
+from ..backends.sim.trace import MAX_LINES
 from ..errors import HarnessError, UsageError
 from ..spec.resolve import Resolved, resolve
 from ..spec.run_spec import RunSpec
@@ -116,7 +120,7 @@ def compare_traces(
         trace = _traced(case, resolved) if here is None else here()
         if trace is None:
             return None
-        digest = trace.digest()
+        digest = _digest_of_lines(trace)
         for other in others:
             for run, there in enumerate(other.first["digests"]):
                 if there != digest:
@@ -156,10 +160,25 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
 
 
 def _traced(case: RunSpec, resolved: Resolved) -> Trace:
-    trace = simulate(case, resolved, trace=True, keep="lines").trace
+    traces: list[Trace | None] = []
+    trace = simulate(
+        case,
+        resolved,
+        trace=True,
+        keep="lines",
+        prepare=lambda world: traces.append(world.trace),
+        interrupted=lambda: traces[0] is not None and len(traces[0].lines) == MAX_LINES,
+    ).trace
     assert trace is not None
     trace.digest()  # which completes its lines
     return trace
+
+
+def _digest_of_lines(trace: Trace) -> str:
+    whole = trace.digest()
+    if len(trace.lines) < MAX_LINES:
+        return whole
+    return blake2b("\n".join(trace.lines).encode("utf-8", "surrogatepass")).hexdigest()
 
 
 def _exception(here: Sequence[str], there: Sequence[str]) -> str:
@@ -298,7 +317,7 @@ def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
                 places = changed_by(lambda: traces.append(_traced(case, resolved)), resolved.classes.values())
                 if not has_python_programs(resolved.system):  # their modules are new in each run
                     traces.append(_traced(case, resolved))
-                answer = {"digests": [trace.digest() for trace in traces], "places": places}
+                answer = {"digests": [*map(_digest_of_lines, traces)], "places": places}
             elif request == "lines":
                 answer = traces[arguments[0]].lines
             elif request == "suspects":

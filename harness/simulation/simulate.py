@@ -136,6 +136,7 @@ def simulate(
         steps=case.steps or None,
         crash_points=case.crash_points,
         watch=resolved.leader_notes,
+        omits_repeats=bool(case.omits_repeats),
         trace=Trace(keep) if trace else None,
         record=record,
         census=census,

@@ -26,6 +26,7 @@ from ..spec.record import Outcome as RunOutcome
 from ..spec.record import RunRecord, finish
 from ..spec.resolve import resolve
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
+from ..support.slow_steps import slow_step
 from .check_case import CHECK_TIMEOUT
 from .determinism import HASH_SEEDS, Divergence, compare_traces
 from .patient_clients import only_slow
@@ -83,7 +84,8 @@ def execute_simulated(
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
     verdict = _keep(directory, written, outcomes[0], stopped, divergence)
     if verdict.valid is False and divergence is None:
-        write_replay(directory.path / REPLAY, recorded(case)[0])
+        with slow_step("writing the replay file"):
+            write_replay(directory.path / REPLAY, recorded(case)[0])
     return verdict, directory
 
 
@@ -155,7 +157,8 @@ def _keep(
     divergence: Divergence | None = None,
 ) -> Verdict:
     """Write the files of a simulated run and complete its record, and then judge it from those."""
-    write_files(directory, outcome)
+    with slow_step("storing the run"):
+        write_files(directory, outcome)
     recorded = RunOutcome(
         ended=outcome.ended,
         interrupted=outcome.cut_short,

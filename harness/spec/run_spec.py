@@ -103,6 +103,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     plan: Plan
     probes: bool | UnsetType = UNSET
     """If false, a simulated run does not confirm its network faults by probes. Left out of files if unset."""
+    omits_repeats: bool | UnsetType = UNSET
+    """Whether nodes leave out the notes that an earlier restart has repeated. Left out of files if unset."""
     crash_points: tuple[CrashPoint, ...] = ()
     environment: Environment = EVEN
     overrides: tuple[Override, ...] = field(default=(), name="deviations")

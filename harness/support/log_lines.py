@@ -7,7 +7,8 @@ taken from a log's first such line, which was written within minutes of the run'
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING
+from itertools import chain
+from typing import TYPE_CHECKING, BinaryIO
 
 from ..agent.exits import without_colours
 
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
 
 MOST_WORDS = 20
 MAX_LINE_CHARACTERS = 300
+BLOCK_BYTES, SAMPLE_BYTES = 256 * 1024, 2048
+BLOCKS_NEAR = 3
 DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
 WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
 """A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
@@ -46,17 +49,46 @@ def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, st
         yield time, line
 
 
+def lines_near(log: Path, began: float, moment: float) -> Iterator[str]:
+    """Yield the lines at the start of a log, in about a megabyte on each side of a moment, and at its end.
+
+    Of each block in between, only the first lines are read. They tell where the moment lies, keep `timed` on
+    the right day, and show what is routine.
+    """
+    with log.open("rb") as file:
+        blocks = range(-(-log.stat().st_size // BLOCK_BYTES))
+        samples = [_lines_from(file, block, SAMPLE_BYTES) for block in blocks]
+        places = (block for block in blocks for _ in samples[block])
+        times = zip(places, timed(chain(*samples), began), strict=True)
+        found = next(
+            (block for block, (time, _) in times if time is not None and time >= moment), len(blocks)
+        )
+        for block in blocks:
+            is_wanted = block in (0, *blocks[-2:]) or -BLOCKS_NEAR - 1 <= block - found < BLOCKS_NEAR
+            yield from _lines_from(file, block, BLOCK_BYTES) if is_wanted else samples[block]
+
+
+def _lines_from(file: BinaryIO, block: int, length: int) -> list[str]:
+    """Return the lines that begin within the first bytes of a block."""
+    file.seek(max(0, block * BLOCK_BYTES - 1))
+    if block:
+        length -= len(file.readline(length + 1)) - 1  # that line began in the block before
+    data = file.read(length)
+    if data and not data.endswith(b"\n"):
+        data += file.readline(BLOCK_BYTES)
+    return [line.decode("utf-8", "replace") for line in data.splitlines()]
+
+
 def telling_lines(log: Path, began: float, since: float, most: int) -> list[str]:
     """Return the lines of a log that best say what went wrong from a second of the run on, in their order.
 
     Each kind of line counts once. Complaints come first, and of these the kinds that the log never had
     before. Routine is left out: a kind that it had before, unless it is a complaint and no mere warning. A
-    log without times is taken as a whole.
+    log without times is taken from its end. Of a large log only a part is read (`lines_near`).
     """
     earlier: set[str] = set()
     later: dict[str, str] = {}
-    with log.open(encoding="utf-8", errors="replace") as file:
-        lines = list(timed(file, began))
+    lines = list(timed(lines_near(log, began, since), began))
     has_times = bool(lines) and lines[-1][0] is not None
     for time, line in lines:
         if has_times and (time is None or time < since):

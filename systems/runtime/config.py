@@ -40,6 +40,7 @@ class Config:
     watch: frozenset[str]
     host: str = "127.0.0.1"
     ports: tuple[int, int] = (0, 0)
+    omits_repeats: bool = False
 
     @property
     def me(self) -> Member:
@@ -67,6 +68,7 @@ def read_config(line: bytes) -> Config:
             token=str(document["token"]),
             directory=Path(document["directory"]),
             watch=frozenset(document.get("watch", ())),
+            omits_repeats=bool(document.get("omits_repeats")),
             host=str(document.get("host", "127.0.0.1")),
             ports=(int(document["ports"][0]), int(document["ports"][1])) if "ports" in document else (0, 0),
         )

@@ -30,6 +30,7 @@ from ..contract import (
 from ..crash import returned_nothing
 from ..json_text import frozen
 from ..outbox import ContractError, Outbox
+from ..repeated_notes import without_known_repeats
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -57,6 +58,8 @@ class Driver:
     flush: Callable[[], None]
     triggers: Triggers
     stop: Callable[[str, Effect], None]
+    known_repeats: set[str] | None = None
+    """What earlier restarts have repeated, if that is left out (`repeated_notes.py`)."""
 
     def __post_init__(self) -> None:
         self._stepped = 0
@@ -123,6 +126,8 @@ class Driver:
             ) from error
         if effects is None:
             raise returned_nothing(self.node)
+        if self.known_repeats is not None and type(event) is Started:
+            effects = without_known_repeats(effects, self.known_repeats)
         for effect in effects:
             kind = type(effect)
             if kind is Send or kind is Reply or kind is Note:

@@ -74,6 +74,7 @@ class Runtime:
             flush=self._flush,
             triggers=self._triggers,
             stop=self._stop_at,
+            known_repeats=self._notes.known_repeats() if config.omits_repeats else None,
         )
         program = node if isinstance(node, Program) else None
         if program or hasattr(node, "run_main"):  # or a `Service`, which is slow to import
@@ -137,6 +138,8 @@ class Runtime:
             self._note("torn-tail-dropped", {"at": recovered.size, "text": torn[:200]})
         self._driver.start(recovered.records, torn, self._config.seed)
         self._flush()
+        if self._driver.known_repeats:
+            self._notes.keep_known_repeats(self._driver.known_repeats)
         ports = {"client": self._client_port.port, "peer": self._peer_port.port}
         self._control.report("ready", {**ports, "torn": torn is not None})
         self._control.flush()

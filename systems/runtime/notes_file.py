@@ -11,6 +11,7 @@ once per turn, with one system call.
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ..json_text import encode
@@ -28,7 +29,7 @@ class NotesFile:
 
     def __init__(self, directory: Path) -> None:
         """Open the file for appending."""
-        path = directory / NOTES
+        path, self._repeats = directory / NOTES, directory / "notes.repeated"
         self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
         drop_torn_line(self._descriptor)
         self._lines: list[str] = []
@@ -47,6 +48,15 @@ class NotesFile:
             self._lines.clear()
             while data:
                 data = data[os.write(self._descriptor, data) :]
+
+    def known_repeats(self) -> set[str]:
+        """Return the digests of what earlier restarts have repeated (`repeated_notes.py`)."""
+        return set(self._repeats.read_text(encoding="ascii").split()) if self._repeats.exists() else set()
+
+    def keep_known_repeats(self, digests: set[str]) -> None:
+        """Store them for the next restart. If some are lost, it only writes more notes."""
+        with suppress(OSError):
+            self._repeats.write_text("\n".join(digests), encoding="ascii")
 
     def close(self) -> None:
         os.close(self._descriptor)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from itertools import accumulate
+from sys import maxsize
 from typing import TYPE_CHECKING, TypeAlias
 
 from ..notes import violation
@@ -23,10 +26,15 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
     if not facts.elections:
         return
     commits = facts.earliest_commits()
+    indices = list(commits)
+    # From each of these on, the earliest term in which an entry was committed.
+    terms = (min(commit.in_term for commit in commits[index].values()) for index in reversed(indices))
+    earliest = [*accumulate(terms, min, initial=maxsize)][::-1]
     chains: dict[str, dict[tuple[int, Digest], ChainLink | None]] = {}
     for election in sorted(facts.elections, key=lambda each: each.term):
         node = election.note.node
-        found = _missing(election, commits, facts)
+        is_too_short = earliest[bisect_right(indices, election.last)] < election.term
+        found = _missing(election, commits, facts) if is_too_short else None
         if found is None:
             if node not in chains:
                 chains[node] = _chain(facts.logs.get(node, ()))
@@ -87,24 +95,31 @@ def _dropped(commit: Commit, elected: NodeNote, facts: Facts) -> list[str]:
 def _different(
     election: Election,
     commits: Mapping[int, Mapping[Digest, Commit]],
-    below: Mapping[tuple[int, Digest], ChainLink | None],
+    below: dict[tuple[int, Digest], ChainLink | None],
 ) -> Violation | None:
     """The leader's digest chain differs from a digest that an earlier term had committed."""
     end = f"leader of term {election.term}, its log ends at {election.last} with digest {election.digest}"
     cited: list[tuple[NodeNote, str]] = [(election.note, end)]
     index, digest = election.last, election.digest
+    undisputed: list[tuple[int, Digest]] = []
     while digest is not None and index > 0:
         for committed, commit in commits.get(index, {}).items():
             if committed != digest and commit.in_term < election.term:
                 return _violation(
                     election, commit, f"whose log had a different entry there (digest {digest})", cited
                 )
+            if committed != digest:
+                undisputed.clear()  # a leader of a later term has to get this far again
         link = below.get((index, digest))
         if link is None:
-            return None
+            break
+        undisputed.append((index, digest))
         index, (digest, note) = index - 1, link
         if cited[-1][0] is not note:
             cited.append((note, f"its log at index {index + 1} and below"))
+    # No commit differs from the chain below these, so the node's next election need not go through it.
+    for entry in undisputed:
+        del below[entry]
     return None
 
 

@@ -36,6 +36,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
         slot = note.fields.get("slot", note.fields.get("index"))
         if note.kind == "snapshot-installed" and type(slot) is int and note.node in reached:
             reached[note.node] = max(reached[note.node], slot)
+        elif note.kind == "repeats-omitted":  # it stands for notes that an earlier restart has
+            reached.pop(note.node, None)
         elif note.kind == "applied" and type(_slot(note)) is int:
             if slot > reached.get(note.node, slot) + 1:
                 yield slot, f"{note.node} went from slot {reached[note.node]} to slot {slot}"

@@ -50,6 +50,7 @@ class SimulatedCluster:
         overrides: fixed outcomes that replace the environment's draws.
         crash_points: where nodes crash between two effects.
         watch: the kinds of notes that are reported as events.
+        omits_repeats: leave out the notes that an earlier restart has repeated (`systems/repeated_notes.py`).
         trace: where the trace goes, if one is wanted.
         record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
@@ -73,6 +74,7 @@ class SimulatedCluster:
         overrides: Sequence[Override] = (),
         crash_points: Sequence[CrashPoint] = (),
         watch: Sequence[str] = (),
+        omits_repeats: bool = False,
         trace: Trace | None = None,
         record: bool = False,
         census: bool = False,
@@ -102,7 +104,14 @@ class SimulatedCluster:
             network.interceptor = Interceptor(adversary, seed, queue, self.schedule, members)
             queue.at(adversary.until, network.end_interception)
         self.processes = processes = (ProgramProcesses if tcp else Processes)(
-            queue, network, self.schedule, hosts, watch=watch, crash_points=crash_points, census=self.census
+            queue,
+            network,
+            self.schedule,
+            hosts,
+            watch=watch,
+            crash_points=crash_points,
+            census=self.census,
+            omits_repeats=omits_repeats,
         )
         self._clients = clients = (
             ServiceClients(queue, tcp, processes, members=members, classes=classes, seed=seed)

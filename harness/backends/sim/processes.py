@@ -33,6 +33,7 @@ from splitbrain.systems.crash import describe_crash, program_line, program_trace
 from splitbrain.systems.external import ExternalError
 from splitbrain.systems.outbox import is_named, label
 from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.repeated_notes import without_known_repeats
 
 from ...support.random_streams import below
 from ..events import ClientDisconnected, NodeExited, NodeNoted, NodeUp, Triggered
@@ -93,11 +94,14 @@ class Processes:
         watch: Sequence[str],
         crash_points: Sequence[CrashPoint],
         census: dict[tuple[str, str], int] | None,
+        omits_repeats: bool = False,
     ) -> None:
         self.hosts = hosts
         self.steps = 0
         self.logs: dict[str, ProgramLog] = {}
         """Of the nodes that are Python programs."""
+        self.known_repeats: dict[str, set[str]] | None = {} if omits_repeats else None
+        """By node, what its earlier restarts have repeated, if that is left out."""
         self._queue, self._network, self._schedule = queue, network, schedule
         self._watch = frozenset(watch)
         self._crash_points = {(each.node, each.label, each.ordinal): each for each in crash_points}
@@ -201,6 +205,8 @@ class Processes:
             effects = node.step(event, host.clock.read(self._queue.time))
             if effects is None:
                 raise returned_nothing(node)  # noqa: TRY301  it is a crash like any other
+            if self.known_repeats is not None and type(event) is Started:
+                effects = without_known_repeats(effects, self.known_repeats.setdefault(host.name, set()))
             self._perform(host, effects)
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, repr(event), error)

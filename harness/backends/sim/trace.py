@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 DIGEST_BYTES = 16
 BATCH = 256
 """Lines that go into the digest at a time."""
+MAX_LINES = 200_000
+"""Only so many are kept as text, to compare two runs. The digest covers all."""
 
 PROBE = "probe"
 """The type of the messages by which hosts find out whether a link works; no node sends them."""
@@ -97,7 +99,7 @@ class Trace:
         lines, self._new_lines = self._new_lines, []
         self._digest.update("\n".join([*lines, ""]).encode("utf-8", "surrogatepass"))
         if self._keep in ("lines", "all and lines"):
-            self.lines += lines
+            self.lines += lines[: MAX_LINES - len(self.lines)]
         if not self.is_whole:
             del self.entries[: last_second(self.entries)]
         return self._digest.hexdigest()

@@ -23,11 +23,11 @@ from ...errors import UndecidedError, UsageError
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
 from ...findings.fingerprint import SIGNATURE, blamed_in, fingerprint
-from ...judging.judge import judge_and_keep
+from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
-from ...judging.signatures import HEADLINE, SHRUNK, read_shrunk
+from ...judging.signatures import HEADLINE
 from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
@@ -258,8 +258,7 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
     verdict = directory.read("verdict.json")
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):
-            run.write(SHRUNK, {"version": 1, "kinds": {**read_shrunk(run), result["kind"]: kept}})
-            verdict = judge_and_keep(run).to_json()
+            verdict = keep_shrunk(run, result["kind"], kept).to_json()
     store, name = directory.path.parents[1], directory.path.parent.name
     if (store / INDEX).exists():
         with closing(Index(store)) as index:

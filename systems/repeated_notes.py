@@ -1,0 +1,49 @@
+"""Leaves out the notes that an earlier restart of a node has repeated already.
+
+A node that replays its log repeats a note for each record. If it never compacts that log, the notes of a run
+grow with the square of its length. So in a long run, the notes at the start of a replay are compared with
+those of earlier replays, in blocks. One note `repeats-omitted` stands for the blocks that are equal. Whatever
+is new or different is kept, and so is the last note of each kind before it.
+
+The built-in properties lose nothing by that. A user's property may want to see all that each restart
+recovers, so a run with such a property keeps every note.
+"""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+from itertools import takewhile
+from typing import TYPE_CHECKING
+
+from .contract import Note
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .contract import Effect
+
+OMITTED = "repeats-omitted"
+NOTES_IN_A_BLOCK = 64
+
+
+def without_known_repeats(effects: Iterable[Effect], known: set[str]) -> list[Effect]:
+    """Return the effects of a node's start. `known` has the digests of its earlier replays, and grows."""
+    effects = list(effects)
+    start = next((place for place, effect in enumerate(effects) if _is_repeat(effect)), len(effects))
+    repeats = [note for note in takewhile(_is_repeat, effects[start:]) if type(note) is Note]
+    digest, equal = blake2b(digest_size=12), 0
+    for end in range(NOTES_IN_A_BLOCK, len(repeats) + 1, NOTES_IN_A_BLOCK):
+        digest.update(ascii([note[:2] for note in repeats[end - NOTES_IN_A_BLOCK : end]]).encode())
+        if digest.hexdigest() in known:  # it covers all blocks so far
+            equal = end
+        known.add(digest.hexdigest())
+    if not equal:
+        return effects
+    last_of_kind = {note.kind: place for place, note in enumerate(repeats[:equal])}
+    kept = [repeats[place] for place in sorted(last_of_kind.values())]
+    omitted = Note(OMITTED, {"notes": equal - len(kept)}, None, again=True)
+    return [*effects[:start], omitted, *kept, *effects[start + equal :]]
+
+
+def _is_repeat(effect: Effect) -> bool:
+    return type(effect) is Note and effect.again and effect.after is None
