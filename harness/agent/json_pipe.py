@@ -66,7 +66,7 @@ class JsonPipe:
             and self._write_end in self._open
             and select.select([], [self._write_end], [], seconds)[1]
         ):
-            self._flush()
+            self._writable(0)
 
     def drain(self) -> None:
         """Read what has already arrived, up to the end of the pipe."""

@@ -81,6 +81,8 @@ class Supervisor:
         self._opened = False
         self._closing = False
         self._refused = False
+        self._disk_failure = ""
+        """Why one of our disks has aborted the run. No exit is held against a node after that."""
         self._site: Site | None = None
 
     def run(self) -> None:
@@ -133,7 +135,7 @@ class Supervisor:
             self._children = Children(self.loop, self.pipe.write)
         for node in self.nodes.values():
             if node.devices.disk is not None:
-                node.devices.disk.listen(self.loop.selector, partial(self._actions.forward_disk_event, node))
+                node.devices.disk.listen(self.loop.selector, partial(self._disk_said, node))
             if not self._closing and not node.launch.get("after"):
                 self.start(node)
 
@@ -197,6 +199,17 @@ class Supervisor:
         elif "raised" in message:
             incarnation.raised = str(message["raised"])
 
+    def _disk_said(self, node: NodeProcess, event: dict[str, Any]) -> None:
+        if "failed" not in event:
+            self._actions.forward_disk_event(node, event)
+        elif not self._closing:
+            self._disk_failure = self._disk_failure or (
+                f"The run was aborted, because the disk that splitbrain gives {node.name} failed, through no "
+                f"fault of the system: {event['failed']}. Check the free space and `ulimit -Hn`."
+            )
+            self.pipe.write({"aborted": {"sentence": self._disk_failure, "log": ""}})
+            node.signal(signal.SIGKILL)
+
     def _ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
         try:
             node.came_up()
@@ -258,7 +271,7 @@ class Supervisor:
         is_late = (
             not self._opened and self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
         )
-        if not is_covered or is_late or incarnation.failure:
+        if not is_covered or is_late or incarnation.failure or self._disk_failure:
             return False
         node.is_due = incarnation.ending is None
         self.loop.after(
@@ -268,6 +281,10 @@ class Supervisor:
 
     def _exited(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
         """Report a node that exited by itself, or could not be started."""
+        if node.devices.disk is not None:
+            node.devices.disk.catch_up()
+        if self._disk_failure:
+            return
         if not self._opened and not how.get("restarts"):
             if not self._closing:
                 self._refuse(node.failed_start(status, log, error))

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from ..agent.disk.crash_points import WITHOUT_DATA
 from ..backends.base import (
     Action,
     ClearLinks,
@@ -101,6 +102,9 @@ def processes_died(observations: Sequence[Observation]) -> bool | None:
         old = hit[node].outcome.get("pid") if node in hit else None
         if old is not None and observation.outcome.get("pid") == old:
             return False
+    cuts = [cut for cut in hit.values() if "already" not in cut.outcome]
+    if cuts and all(WITHOUT_DATA in cut.outcome for cut in cuts):
+        return False
     # A power cut of a node that was down already lost nothing: it isn't evidence of one.
     seen = any(isinstance(cut.action, Kill) or "already" not in cut.outcome for cut in hit.values())
     return True if seen else None

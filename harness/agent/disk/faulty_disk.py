@@ -7,9 +7,13 @@ Its result is a line of standard output. Events are lines on the descriptor EVEN
 
     {"triggered": {trigger, effect, where}}   the disk is frozen at a crash point
     {"points": [{effect, follows, seen...}]} all points seen so far
+    {"failed": why}                           the disk has met a limit or an error of its own
 
 A frozen disk still serves reads, but every call that would change it waits. It freezes by itself, because a
 server could repair its files in the time that an order takes to arrive.
+
+A server sees only the errors that a fault has ordered, and those that its own calls deserve. A call that fails
+for any other reason is held, and the run is aborted. So the server can't be blamed for what follows.
 """
 
 from __future__ import annotations
@@ -45,6 +49,19 @@ SYNCFS_SECONDS = 1.0
 """For this long after a syncfs, writebacks of memory-mapped pages are attributed to it."""
 STALL_SECONDS = 0.05
 """How long a server runs on a frozen disk before the fault strikes, unless the trigger says `stall`."""
+OUR_ERRORS = frozenset(
+    {
+        errno.EMFILE,
+        errno.ENFILE,
+        errno.ENOMEM,
+        errno.ENOSPC,
+        errno.EDQUOT,
+        errno.EIO,
+        errno.EROFS,
+        errno.ESTALE,
+    }
+)
+"""These come from this process or from the real disk, whatever the server has asked for."""
 
 
 class FaultyDisk:
@@ -180,7 +197,13 @@ class FaultyDisk:
         try:
             body = getattr(self._files, request.operation)(request, *request.arguments)
         except OSError as error:
-            return partial(self._channel.refuse, request, error.errno or errno.EIO)
+            if error.errno and error.errno not in OUR_ERRORS:
+                return partial(self._channel.refuse, request, error.errno)
+            self._emit({"failed": f"{error.strerror or error}, in a call of {request.operation}"})
+            if self._dying:
+                return partial(self._channel.refuse, request, errno.EIO)
+            self._delayed[request.unique] = request
+            return lambda: None
         return (lambda: None) if body is None else partial(self._channel.reply, request, body)
 
     def _write_back(self, request: FuseRequest) -> None:

@@ -199,7 +199,7 @@ class FileSystem:
     def _forget(self, node: int, lookups: int) -> None:
         inode = self.inodes[node]
         self.inodes.forget(inode, lookups)
-        if not inode.lookups and not inode.stat().st_nlink:
+        if not inode.lookups and inode.is_deleted:
             self.dirty.discard(inode)
 
     def opendir(self, _request: FuseRequest) -> bytes:
@@ -215,7 +215,7 @@ class FileSystem:
                 for following, (name, path) in enumerate(paths.items(), 1)
             ]
         body = bytearray()
-        for entry in itertools.islice(self._listings[handle], offset, None):
+        for entry in self._listings[handle][offset : offset + size]:
             if len(body) + len(entry) > size:
                 break
             body += entry
@@ -250,6 +250,7 @@ class FileSystem:
     def link(self, request: FuseRequest, node: int, name: str) -> bytes:
         inode, path = self.inodes[node], self._path(request, name)
         volatile_names.link(inode, path)
+        inode.add_name(self.inodes[request.node], name)
         self._names.created(path, self.inodes[request.node], inode)
         return self.entry(inode)
 
@@ -257,6 +258,7 @@ class FileSystem:
         folder, path = self.inodes[request.node], self._path(request, name)
         inode = self.inodes.find(folder, name)
         (os.rmdir if request.operation == "rmdir" else os.unlink)(path)
+        inode.remove_name(folder, name)
         self._names.deleted(path, folder, inode)
         return b""
 
@@ -268,12 +270,18 @@ class FileSystem:
     def rename2(self, request: FuseRequest, node: int, flags: int, old: str, new: str) -> bytes:
         source, target = self.inodes[request.node], self.inodes[node]
         paths = self.inodes.path(source, old), self.inodes.path(target, new)
-        replaced = None
+        moved, replaced = self.inodes.find(source, old), None
         with suppress(FileNotFoundError):
             replaced = self.inodes.find(target, new)
         volatile_names.rename(*paths, flags)
-        if replaced is not None and not flags & volatile_names.RENAME_EXCHANGE:
-            self.inodes.find(target, new).contents.replaces_another()
+        moved.remove_name(source, old)
+        if replaced is not None:
+            replaced.remove_name(target, new)
+            if flags & volatile_names.RENAME_EXCHANGE:
+                replaced.add_name(source, old)
+            else:
+                moved.contents.replaces_another()
+        moved.add_name(target, new)
         self.inodes.renamed()
         self._names.renamed(*paths, (source, target), replaced, flags)
         return b""
@@ -283,7 +291,7 @@ class FileSystem:
 
     def _created(self, request: FuseRequest, name: str) -> bytes:
         folder = self.inodes[request.node]
-        inode = self.inodes.find(folder, name)
+        inode = self.inodes.find(folder, name, is_new=True)
         self._give_to_caller(request, inode)
         self._names.created(self._path(request, name), folder, inode)
         return self.entry(inode)

@@ -51,6 +51,7 @@ class Disk:
                 process_group=0,
             )
         os.close(events)
+        self._listener: JsonPipe | None = None
         self.pid = self._process.pid
 
     def wait(self) -> None:
@@ -60,8 +61,19 @@ class Disk:
             raise OSError(f"{UNAVAILABLE}: {device_problem() or self._last_words()}.")
 
     def listen(self, selector: selectors.BaseSelector, on_event: Callable[[dict[str, Any]], None]) -> None:
-        """Have the disk's events passed to a function."""
-        JsonPipe(selector, os.dup(self._events), os.open(os.devnull, os.O_WRONLY), on_event, lambda: None)
+        """Have the disk's events passed to a function. The end of its process counts as `failed`."""
+
+        def ended() -> None:
+            on_event({"failed": f"its process exited ({self._last_words()})"})
+
+        self._listener = JsonPipe(
+            selector, os.dup(self._events), os.open(os.devnull, os.O_WRONLY), on_event, ended
+        )
+
+    def catch_up(self) -> None:
+        """Pass on the events that have arrived."""
+        if self._listener is not None:
+            self._listener.drain()
 
     def order(self, name: str, **arguments: Any) -> dict[str, Any]:
         """Call a method of the `FaultyDisk`, and return its result.

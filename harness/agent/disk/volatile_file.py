@@ -23,7 +23,7 @@ from bisect import bisect_right
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from random import Random
 
 SECTOR_BYTES = 512
@@ -75,9 +75,9 @@ class Cut(NamedTuple):
 
 
 class VolatileFile:
-    """The unsynced changes of a real file, which `descriptor` has open for reading and writing."""
+    """The unsynced changes of a real file. `descriptor` returns one that is open for reading and writing."""
 
-    def __init__(self, descriptor: int) -> None:
+    def __init__(self, descriptor: Callable[[], int]) -> None:
         self._descriptor = descriptor
         self._log: list[Write | Resize] = []
         self._log_bytes = 0
@@ -95,7 +95,7 @@ class VolatileFile:
     @property
     def size(self) -> int:
         """The size that programs see."""
-        return os.fstat(self._descriptor).st_size
+        return os.fstat(self._descriptor()).st_size
 
     @property
     def clean(self) -> bool:
@@ -105,8 +105,8 @@ class VolatileFile:
     def write(self, data: bytes, offset: int) -> int:
         """Write, and return how many bytes were written."""
         size = self.size
-        replaced = os.pread(self._descriptor, len(data), offset) if offset < size else b""
-        length = os.pwrite(self._descriptor, data, offset)
+        replaced = os.pread(self._descriptor(), len(data), offset) if offset < size else b""
+        length = os.pwrite(self._descriptor(), data, offset)
         if self._unwritten:
             for start, _ in _pieces(offset, length, PAGE_BYTES):
                 self._unwritten.pop(start // PAGE_BYTES, None)  # the whole page is dirty again
@@ -116,8 +116,8 @@ class VolatileFile:
     def resize(self, size: int) -> None:
         old_size = self.size
         excess = max(0, old_size - size)
-        removed = os.pread(self._descriptor, min(self._end_of_data(size) - size, MAX_UNSYNCED_BYTES), size)
-        os.ftruncate(self._descriptor, size)
+        removed = os.pread(self._descriptor(), min(self._end_of_data(size) - size, MAX_UNSYNCED_BYTES), size)
+        os.ftruncate(self._descriptor(), size)
         self._unwritten = {page: old for page, old in self._unwritten.items() if page < size // PAGE_BYTES}
         self.truncated |= size < old_size
         self._emptied |= size == 0 < old_size
@@ -129,7 +129,7 @@ class VolatileFile:
         try:
             while True:
                 offset = os.lseek(
-                    self._descriptor, os.lseek(self._descriptor, offset, os.SEEK_DATA), os.SEEK_HOLE
+                    self._descriptor(), os.lseek(self._descriptor(), offset, os.SEEK_DATA), os.SEEK_HOLE
                 )
         except OSError as error:
             return offset if error.errno == errno.ENXIO else max(offset, self.size)
@@ -182,7 +182,7 @@ class VolatileFile:
             low, high = max(start, write.offset), min(end, write.offset + write.length)
             if low < high:
                 replaced[low - write.offset : high - write.offset] = os.pread(
-                    self._descriptor, high - low, low
+                    self._descriptor(), high - low, low
                 )
             self._log.append(write._replace(old_size=old_size, replaced=bytes(replaced)))
         self._log_bytes = sum(max(write.length, SECTOR_BYTES) for write in left)
@@ -197,7 +197,7 @@ class VolatileFile:
                 number, within = divmod(start, PAGE_BYTES)
                 if number not in self._unwritten:
                     self._unwritten[number] = bytearray(
-                        os.pread(self._descriptor, PAGE_BYTES, start - within)
+                        os.pread(self._descriptor(), PAGE_BYTES, start - within)
                     )
                 self._unwritten[number][within : within + end - start] = old[
                     start - change.offset : end - change.offset
@@ -207,7 +207,7 @@ class VolatileFile:
     def evict(self) -> None:
         """Drop the pages of failed syncs from the cache, so that reads show what the disk holds."""
         for number, old in self._unwritten.items():
-            os.pwrite(self._descriptor, old, number * PAGE_BYTES)
+            os.pwrite(self._descriptor(), old, number * PAGE_BYTES)
         self._unwritten.clear()
 
     def cut_power(self, random: Random, tear: bool | None = None) -> Cut:  # noqa: FBT001  the fault's parameter
@@ -276,8 +276,8 @@ class VolatileFile:
         for at, change in reversed(list(enumerate(log))):
             if isinstance(change, Resize):
                 if at >= prefix:
-                    os.ftruncate(self._descriptor, change.old_size)
-                    os.pwrite(self._descriptor, change.removed, change.size)
+                    os.ftruncate(self._descriptor(), change.old_size)
+                    os.pwrite(self._descriptor(), change.removed, change.size)
                 continue
             for start, end in _pieces(change.offset, change.length, SECTOR_BYTES):
                 survives = at < prefix
@@ -289,9 +289,9 @@ class VolatileFile:
                     kept += end - start if start < size else 0
                 else:
                     old = change.replaced[start - change.offset : end - change.offset]
-                    os.pwrite(self._descriptor, old, start)
+                    os.pwrite(self._descriptor(), old, start)
             if at >= prefix and change.offset + change.length > change.old_size:
-                os.ftruncate(self._descriptor, change.old_size)
+                os.ftruncate(self._descriptor(), change.old_size)
         return kept
 
 

@@ -116,6 +116,8 @@ class VolatileNames:
         spared = [count for count, change in enumerate(self._journal, 1) if any(map(is_spared, change.paths))]
         kept = max([kept, *spared])
         lost = list(self._journal)[kept:][::-1]
+        for removed in filter(None, (change.removed for change in lost)):
+            removed.hold_open()  # its other names may be undone before it is needed
         for change in lost:
             change.undo()
         self.sync_all()

@@ -7,6 +7,7 @@ import shutil
 from typing import TYPE_CHECKING, Any
 
 from ..devices import NodeDevices
+from ..disk.crash_points import WITHOUT_DATA
 from ..disk.damage import Damage, files_under
 
 if TYPE_CHECKING:
@@ -47,7 +48,7 @@ class ServerDevices(NodeDevices):
         """Discard unsynced writes after a power cut, and say how many bytes there were.
 
         Raises:
-            OSError: the cut can't have reached the server's data.
+            OSError: it has no faulty disk, or that has ended.
         """
         if self.disk is not None:
             self.disk.order("died")
@@ -55,9 +56,8 @@ class ServerDevices(NodeDevices):
             return {}
         if self.disk is None:
             raise OSError("it has no faulty disk, so the power cut was only a kill")
-        if not any(files_under(self.real_folder)):
-            raise OSError("it keeps no data in node.folder, so the power cut was only a kill")
-        return self._cut_power(power_cut)
+        has_data = any(files_under(self.real_folder))
+        return self._cut_power(power_cut) | ({} if has_data else {WITHOUT_DATA: True})
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead server, truncate one, or delete them all. `records` counts files."""

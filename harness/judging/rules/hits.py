@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ...agent.disk.crash_points import WITHOUT_DATA
 from .facts import LOAD, once_for_facts
 from .thresholds import SETTLE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from splitbrain.systems.contract import Member
 
@@ -63,6 +64,8 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "
             "root, outside containers."
         )
+    if why := only_killed(facts.faults):
+        yield f"Not tested: {why}. That is as it should be for a role that keeps no data."
     if not facts.claims_to_serve or facts.after_faults is None or not facts.attempts.all.last_served():
         return
     tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}
@@ -70,6 +73,16 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
         yield f"Not tested: no client asked {listed(unasked)} for anything at the end of the run."
     if standbys := [node for node, track in tracks.items() if track and not track.last_served()]:
         yield f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
+
+
+def only_killed(faults: Iterable[FaultRecord]) -> str:
+    """Name in a clause the servers that had no file at any power cut among some faults, if there are any."""
+    cuts = [seen for fault in faults for seen in fault.evidence if "unsynced" in seen.get("outcome", ())]
+    with_data = {cut["node"] for cut in cuts if WITHOUT_DATA not in cut["outcome"]}
+    nodes = sorted({cut["node"] for cut in cuts} - with_data)
+    return (
+        f"{listed(nodes)} had no file in node.folder, so a power cut was only a kill there" if nodes else ""
+    )
 
 
 def members_at_work(facts: Facts) -> list[Member]:

@@ -28,7 +28,7 @@ from ...verdict import Aside, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
-from .hits import effective_faults, misses
+from .hits import effective_faults, misses, only_killed
 from .service import calm_spans
 from .thresholds import LONG_FAULT
 
@@ -176,7 +176,12 @@ def _why_not(facts: Facts, record: FaultRecord) -> str:
     for seen in record.evidence:
         if seen.get("step") == "remove" and "why" in seen["outcome"]:
             return str(seen["outcome"]["why"])
-    if facts.is_running_system and (why := parts.running_rules.why_no_command_counts(record)):
+    why = (
+        parts.running_rules.why_no_command_counts(record)
+        if facts.is_running_system
+        else only_killed([record])
+    )
+    if why:
         return why
     if record.took_effect is False and record.fault == "partition" and record.nodes:
         return (

@@ -20,7 +20,7 @@ def synced(content):
     """Yield a volatile file, and a function that returns its contents."""
     with tempfile.TemporaryFile(buffering=0) as real:
         real.write(content)
-        yield VolatileFile(real.fileno()), lambda: os.pread(real.fileno(), 1 << 20, 0)
+        yield VolatileFile(real.fileno), lambda: os.pread(real.fileno(), 1 << 20, 0)
 
 
 def outcomes(content, change, tear=None):
