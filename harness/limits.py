@@ -37,6 +37,8 @@ class Limit(NamedTuple):
 NODES = Limit("nodes in a run", 1_000)
 """All roles count together. `--on netns` has addresses for only 253."""
 CLIENTS = Limit("clients in a run", 10_000)
+REAL_CLIENTS = Limit("clients in a run on real processes", 1_000)
+"""Each has its own connections, and with an adapter also a thread."""
 DURATION = Limit("the duration of a run", 1_000_000, "s")
 """This holds for every option that takes seconds, and for the times in a plan."""
 OPERATIONS = Limit("operations in a run", 100_000_000)

@@ -57,7 +57,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _show_step(step: SlowStep) -> contextlib.AbstractContextManager[None]:
-    from .report.check_progress import showing_step  # noqa: PLC0415  keeps --help fast
+    from .report.check_progress import showing_step
 
     return showing_step(step)
 

@@ -26,6 +26,8 @@ class Placement(ABC):
     """What remote hosts need besides the shipment."""
     left_behind: tuple[str, ...] = ()
     """What `close` could not undo, in sentences."""
+    errors: tuple[str, ...] = ()
+    """The crashes of agents during `close`, in sentences. Logs and notes may then be incomplete."""
     remarks: tuple[str, ...] = ()
     """What the inspection of a running system has to say."""
 

@@ -69,6 +69,7 @@ def stepped(
     watch: Sequence[str] = (),
     *,
     may_fork: bool = False,
+    clients: int = 0,
     omits_repeats: bool = False,
 ) -> Setup:
     """Return the setup of nodes that our runtime steps. `watch` lists the note kinds that `poll` forwards."""
@@ -87,6 +88,7 @@ def stepped(
         "system": system.reference,
         "bugs": bugs,
         "watch": watch,
+        "clients": clients,
         "omits_repeats": omits_repeats,
     }
     return Setup(launches, NodeClients(), system, config)

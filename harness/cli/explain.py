@@ -93,8 +93,8 @@ def explain(
 
     asked, run = CheckOptions(**options), without_latest(file)
     if is_run(run) and asked == CheckOptions() and not (certificate or witness or dot):
-        from ..judging.judge import verdict_if_current  # noqa: PLC0415  only a run needs it
-        from .which_code import say_which_code  # noqa: PLC0415  as above
+        from ..judging.judge import verdict_if_current
+        from .which_code import say_which_code
 
         if (verdict := verdict_if_current(RunDirectory(run))) is not None:
             say_which_code(run, as_it_was=True)

@@ -106,6 +106,7 @@ class SteppedNodes:
             spec.bugs,
             watch,
             may_fork=may_fork,
+            clients=spec.concurrency,
             omits_repeats=bool(spec.omits_repeats),
         )
 

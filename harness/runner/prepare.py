@@ -28,10 +28,11 @@ from ..backends.capabilities import (
     can,
     has,
     is_adapter,
+    is_simulated,
     usual_backend,
 )
 from ..backends.external_nodes import prepare_nodes
-from ..errors import UsageError, meant
+from ..errors import UsageError, check_limit, meant
 from ..faults.base import Fault, check_usable
 from ..faults.claims import default_faults, implied_weather, needs_of
 from ..faults.crash_points import aim_at_crash_points
@@ -42,6 +43,7 @@ from ..faults.targets import Cluster, split_aim
 from ..generators import lift
 from ..judging.measurements import parse_requirements
 from ..judging.rules.facts import claims_to_serve
+from ..limits import REAL_CLIENTS
 from ..plugins import registry
 from ..plugins.source_files import is_ours, source_of
 from ..spec.members import read_members, read_settings
@@ -178,6 +180,8 @@ def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
         UsageError: something that it names does not exist or does not fit together.
     """
     check_limits(spec)
+    if not is_simulated(spec.on):
+        check_limit(REAL_CLIENTS, spec.concurrency, "ask for fewer with --concurrency")
     spec = with_project(spec)
     resolved = resolve(spec)
     if spec.plan.trials:

@@ -54,6 +54,7 @@ from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
+from .open_files import make_room_for
 from .real_phases import RealRun
 from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
 from .stalled_clients import StalledClients
@@ -83,6 +84,7 @@ def execute(
         UsageError: the store can't be written, or the system can't run where it should.
         HarnessError: the cluster did not come up, or the harness failed.
     """
+    make_room_for(prepared.spec, prepared.resolved)
     directory, record = begin_record(prepared, store, started)
     try:
         with interrupts() as interrupted:
@@ -236,6 +238,7 @@ class _Session:
         return replace(
             outcome,
             faults=(*outcome.faults, *(trials.faults if trials else ())),
+            remarks=(*outcome.remarks, *backend.placement.errors),
             skips=tuple(backend.skips),
             not_skipped=backend.skipper.obstacle if backend.skipper else "",
             left_behind=backend.placement.left_behind,

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from .launch import Deployment
 
 LOG = "clients.log"
+RETRY_NS = SECOND // 200
 HUNG_SECONDS = 10.0
 """How long after its deadline the client process may take to say that a role did not form."""
 
@@ -72,6 +73,8 @@ class AdapterClients(Clients):
         self._system, self._deployment = system, deployment
         self._process: subprocess.Popen[bytes] | None = None
         self._sessions: dict[str, JsonPipe] = {}
+        self._unopened: dict[str, tuple[str, socket.socket]] = {}
+        """The sessions that the process has yet to get, each with its node and its end of the socket."""
         self._forming: dict[str, int] = {}
         """The deadline of each role that is being formed."""
         self._formed: set[str] = set()
@@ -238,8 +241,8 @@ class AdapterClients(Clients):
         """Pass an operation to a session, which is opened if it is new."""
         if client not in self._sessions:
             ours, theirs = socket.socketpair()
-            with theirs, suppress(OSError):  # the process is stuck or gone: the operation will time out
-                socket.send_fds(self._opener, [dest.encode()], [theirs.fileno()])
+            self._unopened[client] = dest, theirs
+            self.pump()
             self._sessions[client] = JsonPipe(
                 self._selector,
                 os.dup(ours.fileno()),
@@ -249,10 +252,23 @@ class AdapterClients(Clients):
             )
         self._sessions[client].write(dict(body))
 
+    def pump(self) -> int | None:
+        """Pass new sessions to the process. Its socket takes only a few hundred at a time."""
+        while self._unopened:
+            client, (node, theirs) = next(iter(self._unopened.items()))
+            try:
+                socket.send_fds(self._opener, [node.encode()], [theirs.fileno()])
+            except OSError:  # if the process is stuck or gone, the operation will time out
+                return self._cluster.clock() + RETRY_NS
+            self._unopened.pop(client)[1].close()
+        return None
+
     def retire(self, client: str) -> None:
         """Have a session closed as soon as its call returns."""
         if client in self._sessions:
             self._sessions.pop(client).close()
+        if client in self._unopened:
+            self._unopened.pop(client)[1].close()
 
     def last_words(self) -> str:
         """Return the end of the log."""
@@ -267,7 +283,8 @@ class AdapterClients(Clients):
         self._process.wait()
         self._process = None
         self._opener.close()
-        for each in (self._pipe, *self._sessions.values()):
-            each.close()
+        self._pipe.close()
+        for client in tuple(self._sessions):
+            self.retire(client)
         if not self._log.stat().st_size:
             self._log.unlink()

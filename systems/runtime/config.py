@@ -41,6 +41,8 @@ class Config:
     host: str = "127.0.0.1"
     ports: tuple[int, int] = (0, 0)
     omits_repeats: bool = False
+    clients: int = 0
+    """How many the run has. They may all connect to this node at once."""
 
     @property
     def me(self) -> Member:
@@ -68,6 +70,7 @@ def read_config(line: bytes) -> Config:
             token=str(document["token"]),
             directory=Path(document["directory"]),
             watch=frozenset(document.get("watch", ())),
+            clients=int(document.get("clients", 0)),
             omits_repeats=bool(document.get("omits_repeats")),
             host=str(document.get("host", "127.0.0.1")),
             ports=(int(document["ports"][0]), int(document["ports"][1])) if "ports" in document else (0, 0),

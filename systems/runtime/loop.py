@@ -105,6 +105,9 @@ class Runtime:
             deliver=self._driver.receive,
             closed=self._closed,
         )
+        # A client that has timed out connects again before the node has seen its old connection end.
+        self._client_port.max_connections += 2 * config.clients
+        self._client_port.max_without_hello += 2 * config.clients
 
     def wake_on(self, pipe: int) -> None:
         """End each wait for events when something is written to a pipe."""

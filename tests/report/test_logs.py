@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from splitbrain.report.logs import lines_around
-from splitbrain.support.log_lines import telling_lines
+from splitbrain.support.log_lines import lines_near, telling_lines
 
 BEGAN = datetime(2026, 3, 1, 23, 59, 58, tzinfo=UTC).timestamp()
 
@@ -39,3 +39,17 @@ def test_an_excerpt_for_a_finding_leaves_out_what_the_server_always_logs(tmp_pat
     lines = [f"23:59:59 {line}" for line in start] + [f"00:00:05 {line}" for line in (*start, "Joined alone")]
     (tmp_path / "node.log").write_text("\n".join(lines))
     assert telling_lines(tmp_path / "node.log", BEGAN, 5.0, 8) == lines[-2:]
+
+
+def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
+    lines = [
+        f"{datetime.fromtimestamp(BEGAN + second, UTC):%T} all is well {second:0300}"
+        for second in range(0, 120_000, 2)
+    ]
+    lines[50_010] = lines[50_010].replace("all is well", "fatal error")
+    (log := tmp_path / "node.log").write_text("\n".join(lines))
+    near = list(lines_near(log, BEGAN, 100_000))
+    assert len(near) < len(lines) / 5
+    assert near[near.index(lines[48_000]) :][:4000] == lines[48_000:52_000]
+    assert near[-1] == lines[-1]
+    assert [line[9:20] for line in telling_lines(log, BEGAN, 100_000, 3)] == ["fatal error"]

@@ -12,8 +12,8 @@ Its result is a line of standard output. Events are lines on the descriptor EVEN
 A frozen disk still serves reads, but every call that would change it waits. It freezes by itself, because a
 server could repair its files in the time that an order takes to arrive.
 
-A server sees only the errors that a fault has ordered, and those that its own calls deserve. A call that fails
-for any other reason is held, and the run is aborted. So the server can't be blamed for what follows.
+A server sees only the errors that a fault has ordered, and those that its own calls deserve. A call that
+fails for any other reason is held, and the run is aborted, so the server can't be blamed for what follows.
 """
 
 from __future__ import annotations

@@ -68,6 +68,8 @@ class Hosts(Placement):
         self._met = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
+        self._closing: set[str] = set()
+        """The hosts whose agents were told to end, and have not said that they are done."""
         self._deploying: set[str] = set()
         self._lease_began: dict[str, int] = {}
         """By host, when its agent last said that it had renewed its lease."""
@@ -144,11 +146,16 @@ class Hosts(Placement):
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
             pipe.write({"close": {}})
-        self._last_file = clock()
+        self._last_file, self._closing = clock(), set(self.agents)
         while self.agents and clock() < self._last_file + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
+        self.errors += tuple(map(self._crash_of, sorted(self._closing - self.agents.keys())))
         if self._logins is not None:
             self._logins.close()
+
+    def _crash_of(self, host: str) -> str:
+        why = self._remotes[host].last_words().rpartition("\n")[2] or "it gave no reason"
+        return f"splitbrain's helper process on {host} ended before it had sent all logs and notes: {why}."
 
     # Messages from agents
 
@@ -198,6 +205,8 @@ class Hosts(Placement):
                 self._lease_began[host] = answer.received
             case "measured":
                 self._measured(host, Load(*what["load"]), self.cluster.clock() - what["sent"])
+            case "closed":
+                self._closing.discard(host)
             case "file":
                 self._keep(**what)
             case _:

@@ -92,6 +92,8 @@ class Local(Placement):
         except subprocess.TimeoutExpired:
             self.supervisor.kill()  # its guard ends the nodes
             self.supervisor.wait()
+        if self.supervisor.returncode > 0:
+            self.errors += (self._crash(),)
         self.archive.unlink(missing_ok=True)  # if the supervisor couldn't
         if self._log.stat().st_size == 0:
             self._log.unlink()
@@ -101,10 +103,10 @@ class Local(Placement):
 
     def check(self, *, is_starting: bool) -> None:  # noqa: ARG002  without its one agent nothing is left
         if self._ended:
-            tail = self._log.read_text(encoding="utf-8", errors="replace").splitlines()[-5:]
-            raise HarnessError(
-                with_log(
-                    "The process that starts and stops the nodes on this machine ended unexpectedly.",
-                    "\n".join(tail),
-                )
-            )
+            raise HarnessError(self._crash())
+
+    def _crash(self) -> str:
+        tail = self._log.read_text(encoding="utf-8", errors="replace").splitlines()[-5:]
+        return with_log(
+            "The process that starts and stops the nodes on this machine ended unexpectedly.", "\n".join(tail)
+        )

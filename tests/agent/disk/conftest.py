@@ -14,13 +14,15 @@ MAIN = "from splitbrain.agent.disk.faulty_disk import main; main()"
 NO_WRITEBACK = "import mmap; mmap.mmap = lambda *_: bytearray(1); "
 """Keeps the page that detects `syncfs` in plain memory. The kernel also writes that page back when any
 process of the machine calls `sync`, or at its own time. Then a power cut rightly has nothing left to lose."""
+FEW_DESCRIPTORS = "from splitbrain.agent.disk import inodes; inodes.MAX_RECENT = 8; "
+"""Lets every test meet files that the disk has closed."""
 
 
 class Mounted(Disk):
     """`path` reaches the mount from outside its namespace."""
 
     def __init__(self, folder, main):
-        super().__init__(folder, ["unshare", "--mount", sys.executable, "-c", main, "disk"])
+        super().__init__(folder, ["unshare", "--mount", sys.executable, "-c", FEW_DESCRIPTORS + main, "disk"])
         self.wait()
         self.path = Path(f"/proc/{self.pid}/root{folder}")
         self._selector, self._heard = selectors.DefaultSelector(), []
@@ -28,11 +30,14 @@ class Mounted(Disk):
 
     def triggered(self):
         """Wait until a trigger has fired, and return the event."""
-        while not (fired := [each for each in self._heard if "triggered" in each]):
+        return self.event("triggered")
+
+    def event(self, kind):
+        while not (found := [event for event in self._heard if kind in event]):
             ((key, mask),) = self._selector.select(30)
             key.data(mask)
-        self._heard.remove(fired[0])
-        return fired[0]["triggered"]
+        self._heard.remove(found[0])
+        return found[0][kind]
 
     def remove(self):
         for key in list(self._selector.get_map().values()):

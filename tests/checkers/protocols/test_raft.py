@@ -298,6 +298,16 @@ def test_an_election_of_the_same_or_an_earlier_term_owes_the_commit_nothing(note
     assert check(notes).valid is True
 
 
+def test_a_log_that_owed_a_commit_nothing_at_one_election_is_followed_down_again_at_the_next(notes):
+    notes.committed("n1", [A, B], in_term=4)
+    log = [A, C, (2, "d"), (2, "e")]
+    notes.appended("n2", log)
+    notes.elected("n2", 3, log)
+    assert check(notes).valid is True
+    notes.elected("n2", 5, log)
+    assert kinds(notes) == ["LC"]
+
+
 def test_terms_decide_and_not_the_clock(notes):
     notes.elected("n2", 5, [])
     late = notes.committed("n1", [A], in_term=1)
