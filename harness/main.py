@@ -15,7 +15,6 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from .errors import HARNESS, UNKNOWN, USAGE, VALID, HostsAwayError, UnavailableFaultError
-from .support.slow_steps import SlowStep, shown_by
 from .support.state import undo_folder
 from .support.terminal import filtered_output
 
@@ -25,8 +24,8 @@ if TYPE_CHECKING:
 
 OF_FILES = ("check", "explain", "verify")
 """Short-lived subcommands. By default, garbage collection would take a fifth of a small check."""
-OF_ONE_RUN = (*OF_FILES, "run", "replay", "report")
-"""Subcommands that show their slow steps. The others have one progress line for all their runs."""
+OF_ONE_RUN = ("run", "replay", "report", "explain", "verify")
+"""Subcommands that show their slow steps. `check` does so for a run. The others have a progress line."""
 BACKENDS_AS_FLAGS = ("--sim", "--local", "--netns")
 GC_THRESHOLD = 50_000
 """Their collection threshold, instead of Python's 700. They also skip the collection at exit."""
@@ -47,7 +46,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         from .support.hash_seed import allow_restart
 
         allow_restart()
-    with filtered_output(), shown_by(_show_step if words and words[0] in OF_ONE_RUN else None):
+    with filtered_output(), _showing_slow_steps(words):
         if words[:1] != ["clean"]:
             _tell_of_leftovers()
         code = _main(words)
@@ -56,10 +55,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return code
 
 
-def _show_step(step: SlowStep) -> contextlib.AbstractContextManager[None]:
-    from .report.check_progress import showing_step
+def _showing_slow_steps(words: Sequence[str]) -> contextlib.AbstractContextManager[None]:
+    if not words or words[0] not in OF_ONE_RUN:
+        return contextlib.nullcontext()
+    from .report.check_progress import showing_steps
 
-    return showing_step(step)
+    return showing_steps()
 
 
 def _tell_of_leftovers() -> None:

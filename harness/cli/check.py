@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +14,7 @@ from splitbrain.histories import HistoryError
 from ..analysis import options as stored
 from ..analysis.options import CheckOptions
 from ..errors import MILDEST_TO_WORST, USAGE, VALID, UsageError
-from ..report.check_progress import telling
+from ..report.check_progress import showing_steps, telling
 from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
@@ -142,7 +143,8 @@ def answer(
         say_which_code(path, as_it_was=True)
     try:
         written.refuse_mistakes([path])
-        verdict = written.named_in(check_source(path, asked, telling))
+        with showing_steps() if path.is_dir() else nullcontext():
+            verdict = written.named_in(check_source(path, asked, telling))
         emit(show(verdict))
         write_files(written, verdict, path)
     except (UsageError, HistoryError) as error:

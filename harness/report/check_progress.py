@@ -29,8 +29,14 @@ def telling(path: str, budget: Budget) -> AbstractContextManager[None]:
     return _showing(describe, FIRST_UPDATE_SECONDS)
 
 
-def showing_step(step: SlowStep) -> AbstractContextManager[None]:
-    """Show a step on standard error, once it takes longer than five seconds."""
+def showing_steps() -> AbstractContextManager[None]:
+    """Show each slow step of a block on standard error, once it takes longer than five seconds."""
+    from ..support.slow_steps import shown_by
+
+    return shown_by(_showing_step)
+
+
+def _showing_step(step: SlowStep) -> AbstractContextManager[None]:
     return _showing(
         lambda elapsed: (f"{step.title}: {elapsed:.0f} s; {step.progress}", step.progress), SLOW_STEP_SECONDS
     )

@@ -10,7 +10,7 @@ from splitbrain import run
 from splitbrain.judging import judge
 from splitbrain.main import main
 from splitbrain.report import check_progress
-from splitbrain.support.slow_steps import shown_by, slow_step
+from splitbrain.support.slow_steps import slow_step
 from tests.fixtures.new_seeds import date_of_night
 
 SYSTEMS = sorted(
@@ -65,7 +65,7 @@ def test_explain_judges_a_run_again_only_if_its_files_have_changed(tmp_path, mon
 def test_a_slow_step_is_shown_only_where_a_command_asks_for_it(monkeypatch, capsys, wait_until):
     monkeypatch.setattr(check_progress, "SLOW_STEP_SECONDS", 0)
     monkeypatch.setattr("splitbrain.report.progress.LOG_LINE_SECONDS", 0)
-    with slow_step("searching"), shown_by(check_progress.showing_step), slow_step("judging") as step:
+    with slow_step("searching"), check_progress.showing_steps(), slow_step("judging") as step:
         step.progress = "half done"
         wait_until(lambda: "s; half done" in capsys.readouterr().err)
     assert "searching" not in capsys.readouterr().err
