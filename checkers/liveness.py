@@ -20,8 +20,10 @@ supplies that, which is certain only in simulation, and the certificate assumes 
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from itertools import pairwise
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.history import NEVER, NO_TIME, OK, History
@@ -84,7 +86,10 @@ def check_liveness(
         raise ValueError(f"The liveness bound must be positive, not {bound} ns.")
     spans = [span for span in healthy if span.start < span.end]
     asked = _asked(history)
-    served = [_served(span, asked, bound) for span in spans]
+    successes = sorted(
+        (call for call in asked if call.ok and call.end is not None), key=attrgetter("end", "number")
+    )
+    served = [_served(span, successes, bound) for span in spans]
     stalls = _distinct(
         stall
         for span, answers in zip(spans, served, strict=True)
@@ -135,18 +140,13 @@ def _asked(history: History) -> list[_Asked]:
     return sorted(found, key=lambda each: each.begin)
 
 
-def _served(span: HealthySpan, asked: Sequence[_Asked], bound: int) -> list[_Asked]:
-    """Return the operations whose ok shows that the nodes served in the span, by completion."""
-    settled = span.start + bound // 2
-    answers = [
-        each
-        for each in asked
-        if each.ok
-        and each.end is not None
-        and each.end <= span.end
-        and (each.begin >= span.start or each.end >= settled)
+def _served(span: HealthySpan, successes: Sequence[_Asked], bound: int) -> list[_Asked]:
+    """Return the operations whose ok shows that the nodes served in the span. Both go by completion."""
+    end, settled = attrgetter("end"), span.start + bound // 2
+    within = successes[
+        bisect_left(successes, span.start, key=end) : bisect_right(successes, span.end, key=end)
     ]
-    return sorted(answers, key=lambda each: (each.end, each.number))
+    return [call for call in within if call.begin >= span.start or end(call) >= settled]
 
 
 def _stalls(

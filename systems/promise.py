@@ -24,7 +24,9 @@ This module is in `systems`, and imports nothing outside it, because a system in
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from bisect import bisect_left
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 
 if TYPE_CHECKING:
@@ -162,9 +164,8 @@ class Run:
         """Return how long, between two times, these members were all running and able to communicate."""
         total, since = 0, start
         free = True
-        for each in self.disturbances:
-            if each.time >= end:
-                break
+        first, last = (bisect_left(self.disturbances, time, key=attrgetter("time")) for time in (start, end))
+        for each in self.disturbances[max(0, min(first, last) - 1) : last]:
             if each.time > since:
                 total += each.time - since if free else 0
                 since = each.time

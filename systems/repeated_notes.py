@@ -12,7 +12,7 @@ recovers, so a run with such a property keeps every note.
 from __future__ import annotations
 
 from hashlib import blake2b
-from itertools import takewhile
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from .contract import Note
@@ -29,8 +29,17 @@ NOTES_IN_A_BLOCK = 64
 def without_known_repeats(effects: Iterable[Effect], known: set[str]) -> list[Effect]:
     """Return the effects of a node's start. `known` has the digests of its earlier replays, and grows."""
     effects = list(effects)
-    start = next((place for place, effect in enumerate(effects) if _is_repeat(effect)), len(effects))
-    repeats = [note for note in takewhile(_is_repeat, effects[start:]) if type(note) is Note]
+    notes = ((place, effect) for place, effect in enumerate(effects) if type(effect) is Note)
+    # A replay may also set timers and send messages, which all stay.
+    replay = next(
+        (
+            dict(group)
+            for is_repeat, group in groupby(notes, lambda placed: _is_repeat(placed[1]))
+            if is_repeat
+        ),
+        {},
+    )
+    places, repeats = list(replay), list(replay.values())
     digest, equal = blake2b(digest_size=12), 0
     for end in range(NOTES_IN_A_BLOCK, len(repeats) + 1, NOTES_IN_A_BLOCK):
         digest.update(ascii([note[:2] for note in repeats[end - NOTES_IN_A_BLOCK : end]]).encode())
@@ -39,11 +48,12 @@ def without_known_repeats(effects: Iterable[Effect], known: set[str]) -> list[Ef
         known.add(digest.hexdigest())
     if not equal:
         return effects
-    last_of_kind = {note.kind: place for place, note in enumerate(repeats[:equal])}
-    kept = [repeats[place] for place in sorted(last_of_kind.values())]
-    omitted = Note(OMITTED, {"notes": equal - len(kept)}, None, again=True)
-    return [*effects[:start], omitted, *kept, *effects[start + equal :]]
+    last_of_kind = {replay[place].kind: place for place in places[:equal]}
+    omitted = set(places[:equal]).difference(last_of_kind.values())
+    kept = [effect for place, effect in enumerate(effects) if place not in omitted]
+    kept.insert(places[0], Note(OMITTED, {"notes": len(omitted)}, None, again=True))
+    return kept
 
 
-def _is_repeat(effect: Effect) -> bool:
-    return type(effect) is Note and effect.again and effect.after is None
+def _is_repeat(note: Note) -> bool:
+    return note.again and note.after is None

@@ -50,6 +50,8 @@ def check_keys(spans: Sequence[HealthySpan], history: History, bound: int) -> li
         refused = [
             each for each in own if each.kind in READS and since < each.invoked and each.ended < FOREVER
         ]
+        if len(refused) < MIN_REFUSALS:
+            continue
         within = ([each for each in refused if span.start <= each.invoked <= span.end] for span in spans)
         if proof := next((each for each in within if _proves(each, attempts, bound)), None):
             violations.append(_violation(written, proof))

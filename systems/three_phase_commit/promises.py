@@ -21,6 +21,8 @@ class NeverBlocks(Promise):
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the participants that stayed in doubt too long with no new disturbance."""
         for voted, until in doubts(run):
+            if until - voted.time <= MAX_DOUBT_NS:
+                continue
             since = [each for each in run.disturbances if voted.time <= each.time < until]
             if any(voted.node in each.silent for each in since):
                 continue  # a participant that crashed may have to wait for the others

@@ -220,6 +220,19 @@ def test_a_cluster_that_fails_after_one_fault_of_a_thousand_is_convicted(defect)
     assert Run(with_many_faults(1000, defect=defect)).verdict().valid is False
 
 
+@pytest.mark.slow
+def test_one_unlucky_window_among_hundreds_is_no_rise_but_a_needed_node_is():
+    cluster = with_many_faults(300, seed=4, hiccups=0.08)
+    assert Run(cluster).verdict().valid is True
+    others = [fault for fault in cluster.faults if fault[1] != "api2"]
+    once = replace(
+        cluster,
+        faults=(*others, ("pause", "api2", 24)),
+        defect=Defect("api2", NEEDED[0], delay=4 * RECOVERY + 1),
+    )
+    assert Run(once).verdict().valid is not True
+
+
 def test_a_waiting_run_shows_the_judge_no_more_after_many_faults_than_after_a_few():
     run = Run(with_many_faults(4 * RECENT_FAULTS))
     run.take_steps()

@@ -1,5 +1,7 @@
 """A long run leaves out what an earlier restart has repeated, and nothing else."""
 
+from collections import Counter
+
 import pytest
 
 from splitbrain.checkers.protocols.promises import decide
@@ -7,7 +9,7 @@ from splitbrain.checkers.protocols.state_machine import StateMachineSafety
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.simulate import simulate
-from splitbrain.systems.contract import Note
+from splitbrain.systems.contract import Note, SetTimer
 from splitbrain.systems.promise import NodeNote, Run
 from splitbrain.systems.repeated_notes import NOTES_IN_A_BLOCK, OMITTED, without_known_repeats
 
@@ -21,6 +23,12 @@ def test_only_what_is_new_follows_the_last_note_that_was_known():
     assert without_known_repeats(replay(range(150)), known) == replay(range(150))
     omitted, *kept = without_known_repeats(replay(range(200)), known)
     assert (omitted.kind, omitted.fields, kept) == (OMITTED, {"notes": 127}, replay(range(127, 200)))
+
+
+def test_the_timers_that_a_replay_sets_between_its_notes_stay():
+    effects, known = [effect for note in replay(range(128)) for effect in (note, SetTimer("vote", 0))], set()
+    without_known_repeats(effects, known)
+    assert Counter(map(type, without_known_repeats(effects, known))) == {Note: 2, SetTimer: 128}
 
 
 @pytest.mark.parametrize(

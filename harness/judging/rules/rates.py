@@ -42,6 +42,7 @@ from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
     CLEAR_RISE,
+    FEW_SPANS,
     MIN_REFUSALS,
     MIN_RISE,
     MIN_WINDOW,
@@ -239,7 +240,7 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         for window in _windows(span)
         if _has_failures(facts, window, span.nodes)
         for rise in _rises(facts, _counted(facts, window, span.nodes), window, span.nodes)
-        if rise.is_clear
+        if rise.is_clear and (rise.is_proved(patience(rise)) or not _is_bad_luck(facts, rise))
     ]
     if not clear:
         return None
@@ -262,6 +263,42 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
     }
     return unless(_excuse(facts, worst), Violation("LIVE", summary, evidence))
+
+
+def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
+    """Return whether a long run, which fails no more often on the whole, has to have some window like this.
+
+    Its other spans show the system's habits far better than the second or two before the faults do.
+    """
+    if (
+        facts.ending is None
+        or facts.ending.final is None
+        or (spans := len(_judged_spans(facts))) <= FEW_SPANS
+    ):
+        return False
+    shares, own = _shares_while_owed(facts), rise.share
+    groups = {(attempt.node, attempt.kind) for attempt in rise.attempts}
+    whole = sum((shares[group] for group in groups), Share(0, 0))
+    failed_elsewhere = max(0, whole.failed - own.failed)
+    elsewhere = Share(failed_elsewhere, max(failed_elsewhere, whole.total - own.total))
+    return whole.rate < rise.least and chance_of_rise(elsewhere, own) >= CLEAR_RISE / spans
+
+
+@once_for_facts
+def _judged_spans(facts: Facts) -> list[OwedSpan]:
+    return [span for span in owed_spans(facts) if span.end - span.start >= MIN_WINDOW]
+
+
+@once_for_facts
+def _shares_while_owed(facts: Facts) -> dict[tuple[str, str], Share]:
+    """Return the share of failures in all spans together, by node and kind of operation."""
+    groups = defaultdict(list)
+    for span in _judged_spans(facts):
+        for attempt in _counted(facts, Span(span.start, span.end), span.nodes):
+            groups[attempt.node, attempt.kind].append(attempt)
+    return defaultdict(
+        lambda: Share(0, 0), {group: Share.among(attempts) for group, attempts in groups.items()}
+    )
 
 
 def _windows(span: OwedSpan) -> Iterator[Span]:

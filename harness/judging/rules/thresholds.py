@@ -25,6 +25,8 @@ MIN_RISE = 0.05
 SUSPECTED_RISE, CLEAR_RISE, PROVED_RISE = 0.1, 0.001, 0.000_001
 """If chance explains a rise less well than this, the run waits; can't pass; has a violation. A run makes some
 dozens of comparisons, and failures come in bursts, so the last two are far below the usual levels."""
+FEW_SPANS = 10
+"""A run with more spans divides `CLEAR_RISE` by their number, or each would add to its chance of failing."""
 UNEXPLAINED_SHARE = 0.1
 """Where nothing failed before the faults, this share is no pass, however few operations there were then."""
 USUAL_REFUSALS = 0.2
