@@ -77,17 +77,32 @@ def read_history(
     """
     if format not in FORMATS:
         raise ValueError(f"unknown format {format!r}, expected one of {', '.join(FORMATS)}")
-    files = files_of(Path(path))
+    files, history = files_of(Path(path)), None
     if len(files) == 1 and not names and format in ("auto", "jsonl", "edn") and keyed in KEYED:
         with collection_paused():
             scanned = _scanned(
                 files[0], os.fspath(path), format, keyed, data_types=data_types, max_memory_mb=max_memory_mb
             )
         if scanned is not None:
-            return _completed(_with_tested(scanned, files[0]), names, data_types)
-    return _gathered(path, format, names, max_memory_mb, tolerate_torn=tolerate_torn).history(
-        keyed, data_types
-    )
+            history = _completed(_with_tested(scanned, files[0]), names, data_types)
+    if history is None:
+        gathered = _gathered(path, format, names, max_memory_mb, tolerate_torn=tolerate_torn)
+        history = gathered.history(keyed, data_types)
+    if not names and _may_echo_invocations(history) and all(map(Path.is_file, files)):
+        gathered = _Gathered(os.fspath(path), names, files, keeps_records=True)
+        gathered.notes += unread_beside(Path(path))
+        gathered.read_all(format, max_memory_mb, tolerate_torn=tolerate_torn)
+        history = gathered.history(keyed, data_types)
+    return history
+
+
+def _may_echo_invocations(history: History) -> bool:
+    """Return whether a native history is asked about a field that its invocations may have too.
+
+    The native readers keep no further fields of invocations, so such a history has to be read again.
+    """
+    log = history.log
+    return log is not None and log.is_native and any(question.is_required for question in log.questions)
 
 
 def read_files(
@@ -124,7 +139,10 @@ def read_log(
 class _Gathered:
     """The entries of a history's files: native ones go to a builder, and all others become records."""
 
-    def __init__(self, source: str, names: Names, files: Sequence[Path] = ()) -> None:
+    def __init__(
+        self, source: str, names: Names, files: Sequence[Path] = (), *, keeps_records: bool = False
+    ) -> None:
+        self._keeps_records = keeps_records
         self.source, self.names, self.files = source, names, files
         self.builder = HistoryBuilder(source)
         self.records: list[LogRecord] = []
@@ -150,7 +168,7 @@ class _Gathered:
     def read(self, source: Source) -> None:
         found = self.format
         foreign = found in ("csv", "log") or (found.startswith("json") and NAMED_PROCESS.search(source.head))
-        foreign = foreign or CONDITION.search(source.head)
+        foreign = foreign or self._keeps_records or CONDITION.search(source.head)
         if found in _IN_BATCHES and not (foreign or self.names) and (found != "jsonl" or _are_ours(source)):
             for first, entries in _IN_BATCHES[found](source):
                 self.builder.add_all(first, entries)
@@ -340,7 +358,12 @@ def read_entries(
 
     gathered = _Gathered(source, names)
     gathered.add(source, numbered())
-    return gathered.history(keyed, data_types)
+    history = gathered.history(keyed, data_types)
+    if not names and _may_echo_invocations(history) and isinstance(entries, Collection):
+        gathered = _Gathered(source, names)
+        gathered.add(source, numbered(), is_foreign=True)
+        history = gathered.history(keyed, data_types)
+    return history
 
 
 def _are_ours(source: Source) -> bool:

@@ -113,7 +113,7 @@ reading_options = all_of(
         "--order",
         "Order events by line, by time stamp, or by time stamps from skewed clocks [default: lines].",
     ),
-    _choice("--numbers", 'Whether "1" differs from 1 (exact), or equals it (text) [default: exact].'),
+    _choice("--numbers", 'Whether "1" and 1.0 differ from 1 (exact), or equal it (text) [default: exact].'),
     click.option(
         "--null",
         metavar="WORD",

@@ -4,8 +4,9 @@ A *record* is one object or row of a log, and a *field* is a part of it, named b
 *reading* says what each field means. Guesses fill in a reading and do nothing else, and the translation
 follows the reading and guesses nothing.
 
-A field gets its meaning from its name, its shape or the user. Whether the operations that it marks took
-effect is never weighed: acknowledged operations without an effect are the very bug that we look for.
+A field gets its meaning from its name, its shape or the user, so that the log of a broken store is read like
+that of a healthy one. Whether reads agree with writes never chooses between two readings, since their
+disagreement is the very bug that we look for. It may only order the offers, or be a reason to ask.
 
     records.py         the records of a log, as a table of fields
     reading.py         `Reading`; reading_file.py is its TOML form
@@ -15,6 +16,7 @@ effect is never weighed: acknowledged operations without an effect are the very 
     guess_values.py    2. argument, result and key (guess_arguments.py, guess_results.py, guess_keys.py)
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
     leftovers.py       4. the fields and errors that are still unexplained, and withhold the verdict
+    rivals.py             and the fields that fit a role as well as the one that got it
     skipped.py         5. the same for the records that were taken for no operations
     questions.py       the options that are offered for an unexplained field
     stated.py          what the user has stated, and the log lacks

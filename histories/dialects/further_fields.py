@@ -1,17 +1,20 @@
 """The further fields of a native history, which is one in our format, Jepsen's or Maelstrom's.
 
 Such a history states how each operation ended, so its further fields are notes. Only the fields of `NAMES`,
-which docs/reference/formats.md lists too, are read as in any other log.
+which docs/reference/formats.md lists too, are read as in any other log. A flag of a cas is asked about under
+any name (`leftovers.py`).
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ..unread import NATIVE_FIELDS
-from .vocabulary import plain
+from .vocabulary import kind_of, plain
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ..history import History
 
 NAMES = (
@@ -29,11 +32,32 @@ def is_note(path: str) -> bool:
 
 
 def may_mean_something(history: History) -> bool:
-    """Return whether an unread field is listed, or is a flag in the value that a write returned."""
+    """Return whether an unread field is listed, or is a flag of a cas or in a write's result."""
     if "range" in history.functions or ("txn" in history.functions and isinstance(history.values[0], dict)):
         return False  # `etcd_json.py` has read the answers
-    return any(
+    return _has_flag_of_cas(history) or any(
         plain(field.name) in _PLAIN_NAMES or (field.part == "answer" and type(value) is bool)
         for fields in history.unread.values()
         for field, value in fields.items()
     )
+
+
+def _has_flag_of_cas(history: History) -> bool:
+    """Return whether a further field that no other function has is true for one cas and false for another."""
+    is_cas = [kind_of(function) == "cas" for function in history.functions]
+    of_cas, of_others = set[tuple[str, bool]](), set[str]()
+    for index, fields in history.unread.items() if any(is_cas) else ():
+        for field, value in fields.items():
+            if is_cas[history.f[index]]:
+                of_cas.update(_flags(field.name, value))
+            else:
+                of_others.update(path for path, _ in _flags(field.name, value))
+    return any((path, not flag) in of_cas and path not in of_others for path, flag in of_cas)
+
+
+def _flags(path: str, value: Any) -> Iterator[tuple[str, bool]]:
+    if type(value) is bool:
+        yield path, value
+    elif isinstance(value, dict):
+        for name, member in value.items():
+            yield from _flags(f"{path}.{name}", member)

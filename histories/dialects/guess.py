@@ -12,7 +12,7 @@ from .further_fields import is_note
 from .reading import ANY, MEANINGS, Question, Reading
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ..readers.names import Names
     from .records import Table
@@ -44,6 +44,15 @@ class GuessedCall(NamedTuple):
     end: float
 
 
+class Contest(NamedTuple):
+    """A field that got a role although others fit it too. `option` is the role's name in `--map`."""
+
+    option: str
+    function: str
+    chosen: str
+    rivals: Sequence[str]
+
+
 class Guess:
     """A log with the reading so far, and what the steps have found out on the way."""
 
@@ -59,6 +68,7 @@ class Guess:
         self.problems: list[tuple[int, str]] = []
         """What keeps the log from being read, each with the record that shows it."""
         self.questions: list[Question] = []
+        self.contests: list[Contest] = []
         self.remarks: list[str] = []
         self.is_native = False
         """Whether the log has the names and words of splitbrain and Jepsen, so that they were not guessed."""
@@ -70,7 +80,8 @@ class Guess:
         }
         """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
         self._of_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
-        for mapped_role, paths in self.mapped.items():
+        # Those with a role come last, so that one field can be both the value and the result.
+        for mapped_role, paths in sorted(self.mapped.items(), key=lambda item: item[0] in ROLES_OF_OPTIONS):
             if (role := ROLES_OF_OPTIONS.get(mapped_role)) and role != "outcome":
                 for path in self.reading.fields(role):
                     self.reading.roles[path] = {ANY: "none"}
@@ -243,6 +254,11 @@ class Guess:
         """Return a field of the answer of each call; None without an answer."""
         column = self.table.column(path)
         return [None if call.answer is None else column[call.answer] for call in calls]
+
+    def is_logged(self, path: str, calls: Iterable[GuessedCall]) -> bool:
+        """Return whether the answer to some call has a field, be it empty."""
+        records = self.table.records
+        return any(call.answer is not None and path in records[call.answer].fields for call in calls)
 
     def of_requests(self, paths: Iterable[str]) -> list[str]:
         """Return those of some fields that may belong to a request."""

@@ -1,4 +1,8 @@
-"""Finds the fields that each function is given: by their names, or else by what reads return later."""
+"""Finds the fields that each function is given: by their names, or else by their shapes.
+
+If several fields without a telling name fit, the user is asked (`rivals.py`). What reads return later only
+says which of them is shown meanwhile.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 from ..keys import is_transaction
 from . import vocabulary
+from .guess import Contest
 from .reading import PUT_IF_ABSENT
-from .records import is_empty, token, tokens
+from .records import are_flags, is_empty, token, tokens
 from .vocabulary import BOOKKEEPING, EXPECTED, KEY, KEY_SPACE, LIKE_KEY, NEW, RESULT, TRANSFER, VALUE, WRITES
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from .guess import Guess, GuessedCall
 
@@ -150,7 +155,25 @@ def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Guesse
     written = {token(each) for path in guess.free() for each in guess.asked(path, guess.of_kind("write"))}
     counts = {path: len(tokens(guess.asked(path, calls)) & written) for path in exclusive}
     ranked = sorted(counts.values(), reverse=True)
-    return [max(counts, key=counts.__getitem__)] if ranked and ranked[0] > [*ranked, 0][1] else []
+    if not ranked or ranked[0] == [*ranked, 0][1]:
+        return []
+    chosen = max(counts, key=counts.__getitem__)
+    unnamed = [path for path in exclusive if not NEW.fits(path) and not VALUE.exactly(path)]
+    _note_rivals(guess, "expected", calls, chosen, unnamed)
+    return [chosen]
+
+
+def _note_rivals(
+    guess: Guess, option: str, calls: Sequence[GuessedCall], chosen: str, paths: Iterable[str]
+) -> None:
+    """Note those of some fields that vary, and are no flags."""
+    rivals = [
+        path
+        for path in paths
+        if not vocabulary.is_harmless(path) and len(set(guess.table.words(path))) > 1
+        if any(values := guess.asked(path, calls)) and not are_flags(values)
+    ]
+    guess.contests.append(Contest(option, calls[0].function, chosen, rivals))
 
 
 def match_writes_with_reads(guess: Guess) -> None:
@@ -158,7 +181,10 @@ def match_writes_with_reads(guess: Guess) -> None:
     for function, calls in guess.calls.items():
         if vocabulary.kind_of(function) in ("write", "insert") and not has_role(guess, "argument", function):
             only_null = [path for path in value_fields(guess, function) if VALUE.exactly(path)][:1]
-            guess.assign(_read_later(guess, function, calls) or only_null, "argument", function)
+            likeliest = _read_later(guess, function, calls)
+            for path in likeliest:
+                _note_rivals(guess, "value", calls, path, may_be_arguments(guess, function))
+            guess.assign(likeliest or only_null, "argument", function)
     reads, writes = guess.of_kind("read"), guess.of_kind("write")
     for function, calls in guess.calls.items():
         if vocabulary.kind_of(function) == "cas" and not has_role(guess, "argument", function):

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from .guess import Guess, GuessedCall
 
 NO, YES = ("false", "0"), ("true", "1")
+DENIALS = {"applied": "mismatch", "found": "absent", "unknown": "info"}
+"""By the name of a flag in `--map`, the outcome that it tells from success."""
+MAX_UNCLEAR = 6
 MIN_UNUSED = 3
 """If at least so many writes all leave a flag false, then writes don't use it."""
 
@@ -30,19 +33,21 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
         if path not in guess.stated and not guess.is_free(path, function):
             continue
         own = vocabulary.kind_of(function)
-        if kind in ("unknown", "failed", "refused"):
+        if own == "read" and path in guess.reading.fields("result", function):
+            continue
+        if path in guess.mapped.get(kind, ()):
+            meanings = _stated_flag(guess, path, kind, function)
+        elif kind in ("unknown", "failed", "refused"):
             refusal = "mismatch" if own == "cas" else "fail"
             meanings = dict.fromkeys(yes, {"unknown": "info", "failed": "error"}.get(kind, refusal))
         elif kind in ("found", "not found"):
             words = no if kind == "found" else yes
-            is_used = path in guess.mapped.get("found", ()) or _returns_nothing(guess, path, words, calls)
-            if own == "read" and not is_used:
+            if own == "read" and not _returns_nothing(guess, path, words, calls):
                 continue  # it may say that a cache had the value
             meanings = dict.fromkeys(words if own == "read" else (), "absent")
         elif kind == "applied":
-            is_stated = path == "applied" or path in guess.mapped.get("applied", ())
             having = guess.words_of(path, calls).keys()
-            is_used = own in ("cas", "lock") or (is_stated and bool(having & set(yes)) and no != [""])
+            is_used = own in ("cas", "lock") or (path == "applied" and bool(having & set(yes)) and no != [""])
             is_omitted = no == [""] and (
                 not yes or (path == "applied" and "" in having and not having & set(yes))
             )
@@ -53,6 +58,48 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
             guess.assign([path], "outcome", function)
             for word in guess.words_of(path, calls):
                 guess.mean(path, word, meanings.get(word, "ok"), function)
+
+
+def _stated_flag(guess: Guess, path: str, kind: str, function: str) -> dict[str, str]:
+    """Return what the words of a flag that `--map` names mean, and ask about the unclear ones."""
+    own, calls = vocabulary.kind_of(function), guess.calls[function]
+    if (kind == "found" and own != "read") or (kind == "applied" and own == "read"):
+        return {}
+    words = guess.words_of(path, calls).keys()
+    meanings = {word: _meaning_in_flag(word, kind) for word in sorted(words - {""})}
+    is_conditional = kind == "found" or (kind == "applied" and own in ("cas", "lock"))
+    if (
+        kind == "applied"
+        and not is_conditional
+        and words <= set(NO)
+        and guess.functions_with(path) != [function]
+    ):
+        return {}  # Go writes false for the functions that don't use a flag
+    spells_no = any(_meaning_in_flag(word, kind) == DENIALS[kind] for word in set(guess.table.words(path)))
+    if "" in words and kind != "unknown" and not spells_no:
+        if is_conditional:
+            meanings[""] = DENIALS[kind]
+        elif "ok" in meanings.values():  # it may have been refused, or have had no condition
+            meanings[""] = None
+    for word in [word for word, meaning in meanings.items() if meaning is None]:
+        if not guess.stated_meaning(path, word, function):
+            name = guess.table.short_name(path)
+            yes, no = (Choice(words=((f"{function}:{name}:{word}", said),)) for said in ("ok", DENIALS[kind]))
+            having = f"with {name} {word}" if word else f"without {name}"
+            success = Alternative(f"{vocabulary.with_article(function)} {having} succeeded", yes)
+            guess.questions.append(Question(path, no, (success,), is_required=True))
+            if len(guess.questions) > MAX_UNCLEAR:
+                break
+    return {word: meaning or "info" for word, meaning in meanings.items()}
+
+
+def _meaning_in_flag(word: str, kind: str) -> str | None:
+    if word in (*NO, *YES):
+        return DENIALS[kind] if (word in YES) == (kind == "unknown") else "ok"
+    said = vocabulary.meaning_of_status(word)
+    if said in ("absent", "mismatch", "fail") and kind != "unknown":
+        return DENIALS[kind] if said != "fail" else said
+    return said if said in ("ok", "info", "error") else None
 
 
 def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[GuessedCall]) -> bool:

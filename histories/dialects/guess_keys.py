@@ -6,6 +6,7 @@ That each value is read where it was written makes no field a key: the sides of 
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
@@ -19,7 +20,9 @@ if TYPE_CHECKING:
     from .guess import Guess, GuessedCall
 
 MIN_AGREEMENT = 0.9
-"""The share of reads that must agree with a key. The others may be the violation."""
+"""A field without a telling name is offered as a key if this share of the reads agrees with that."""
+SUFFIXES = frozenset({"id", "name", "no", "num", "number", "idx", "index"})
+"""With such a last part, a name like `table_id` means the same as without."""
 VERSIONS = frozenset({"version", "revision", "rev", "etag", "generation", "epoch", "lsn"})
 """With such a part, a name like `row_version` is that of no key."""
 
@@ -37,12 +40,7 @@ def guess_key(guess: Guess) -> None:
             continue
         keys = guess.reading.fields("key")
         agrees = _agreement(guess, path, reads)
-        is_named = KEY_SPACE.fits(path) or (not keys and LIKE_KEY.fits(path))
-        # In a short log, the one read that is the violation is a large share.
-        is_contradicted = sum(agrees) < MIN_AGREEMENT * len(agrees) and agrees.count(False) > 1
-        if is_contradicted and not KEY.fits(path):
-            continue
-        if is_named:
+        if _is_named_like_key(guess, path):
             guess.assign([path], "key")
             guess.remarks += (
                 [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
@@ -50,7 +48,34 @@ def guess_key(guess: Guess) -> None:
             if not all(agrees) and not KEY.fits(path):
                 guess.questions.append(_whether_it_is_no_key(guess, path, keys))
         elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
-            guess.questions.append(_whether_it_is_a_key(guess, path, keys))
+            is_likely = sum(agrees) >= MIN_AGREEMENT * len(agrees) or agrees.count(False) <= 1
+            if is_likely or KEY_SPACE.fits(path) or LIKE_KEY.fits(path):
+                guess.questions.append(_whether_it_is_a_key(guess, path, keys))
+
+
+def _is_named_like_key(guess: Guess, path: str) -> bool:
+    """Return whether a field names what is stored. `db` may name a server, and so may `table_owner`."""
+    has_key = bool(guess.reading.fields("key"))
+    *_, noun = ["", *(part for part in vocabulary.parts(vocabulary.last_name(path)) if part not in SUFFIXES)]
+    if vocabulary.DATABASE.fits(path) and noun != "key":
+        return False
+    if noun in ("url", "uri") and any("://" in word for word in guess.table.words(path)):
+        return False
+    if LIKE_KEY.exactly(path):
+        return not has_key and not _numbers_operations(guess, path)
+    return noun in KEY_SPACE.parts or (not has_key and (noun in LIKE_KEY.parts or KEY.fits(path)))
+
+
+def _numbers_operations(guess: Guess, path: str) -> bool:
+    """Return whether each client's operations have rising numbers in a field."""
+    clients, column = guess.table.first_of(guess.reading.fields("client")), guess.table.column(path)
+    latest: dict[str, int] = {}
+    for call in sorted(chain.from_iterable(guess.calls.values()), key=lambda call: call.start):
+        client, number = str(clients[call.request]), column[call.request]
+        if type(number) is not int or number <= latest.get(client, -1):
+            return False
+        latest[client] = number
+    return True
 
 
 def _changes_with_every_write(guess: Guess, path: str, writes: Sequence[GuessedCall]) -> bool:

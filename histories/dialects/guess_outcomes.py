@@ -91,6 +91,7 @@ def _flags(guess: Guess) -> dict[str, str]:
     for flag_role in ("unknown", "found", "applied"):
         found |= dict.fromkeys(guess.mapped.get(flag_role, ()), flag_role)
     stated = [path for path in guess.mapped.get("type", ()) if not guess.has_events and _is_flag(guess, path)]
+    stated += [path for path in guess.mapped.get("outcome", ()) if _is_flag(guess, path)]
     return found | dict.fromkeys(stated, "success")
 
 

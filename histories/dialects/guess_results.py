@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
+from enum import IntEnum, auto
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
+from .guess import Contest
 from .guess_arguments import is_envelope, value_fields
 from .guess_flags import NO, YES
 from .records import are_flags, tokens
-from .vocabulary import BOOKKEEPING, LIKE_KEY, RESULT, VALUE, WRITES
+from .vocabulary import BOOKKEEPING, LIKE_KEY, OBSERVED, PREDICTED, RESULT, WRITES
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from .guess import Guess, GuessedCall
+
+SAMPLED_WRITES = 50
+OFTEN_EMPTY = (
+    *(vocabulary.EXPECTED, vocabulary.NEW, PREDICTED, vocabulary.VERSION, vocabulary.REVISION),
+    *(vocabulary.MESSAGE, vocabulary.REMARK, vocabulary.STATUS, *vocabulary.FLAGS.values()),
+)
+"""The names of fields that a log may never have a use for."""
 
 
 def written_values(guess: Guess) -> set[Any]:
@@ -40,7 +49,7 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
     shared = [*guess.reading.fields("argument", function), *value_fields(guess, function)]
     shared = [path for path in shared if guess.has_events or vocabulary.side(path) == "entry"][:1]
     if vocabulary.kind_of(function) == "read":
-        return _result_of_reads(guess, calls, [*named, *shared], free)
+        return _result_of_reads(guess, function, _ranked(guess, calls, named, shared, free))
     if vocabulary.kind_of(function) == "cas":  # it may say whether it matched where reads have their value
         named += [path for path in free if RESULT.fits(path) and _holds_flags(guess, path, calls)]
         if guess.reading.fields("expected", function):  # what else it returns is asked about
@@ -100,64 +109,100 @@ def _is_value_of_answer(guess: Guess, path: str, calls: Sequence[GuessedCall]) -
     return is_named or (is_variant and any(each is not None for each in guess.answered(path, calls)))
 
 
-def _result_of_reads(
-    guess: Guess, calls: Sequence[GuessedCall], named: Sequence[str], free: Sequence[str]
-) -> list[str]:
-    written, writes = written_values(guess), guess.of_kind(*WRITES)
-    pieces = tuple(each for each in written if isinstance(each, str)) if "append" in guess.calls else ()
+class _Rank(IntEnum):
+    """How well a field's name fits the result of a read, the best first."""
 
-    def values(path: str) -> set[Any]:
-        found = tokens(guess.answered(path, calls))
-        return {each for each in found if each in written or not vocabulary.meaning_of_status(str(each))}
+    RESULT = auto()
+    VALUE = auto()
+    """The field has the values of writes. In a read it may also be what the test expected."""
+    UNNAMED = auto()
+    PREDICTION = auto()
 
-    def is_written(path: str) -> bool:
-        found = values(path)
-        return 2 * sum(each in written or str(each).endswith(pieces) for each in found) > len(found) / 2
 
-    def is_own(path: str) -> bool:
-        is_other = _holds_flags(guess, path, calls) or any(
-            hint.fits(path) for hint in (BOOKKEEPING, vocabulary.ERROR, LIKE_KEY)
-        )
-        is_argument = any(
-            guess.reading.role(path, call.function) in ("argument", "value") for call in writes[:50]
-        )
-        is_shared = not is_argument and writes_have(guess, path) and not RESULT.fits(path)
-        return (is_argument or not is_other) and not is_shared and bool(values(path))
+def _ranked(
+    guess: Guess,
+    calls: Sequence[GuessedCall],
+    named: Sequence[str],
+    shared: Sequence[str],
+    free: Sequence[str],
+) -> dict[str, _Rank]:
+    """Return the fields that may be the result of some reads, by their names and by what writes have."""
+    writes = guess.of_kind(*WRITES)[:SAMPLED_WRITES]
 
-    def is_state(path: str) -> bool:
-        """Return whether writes answer with what they wrote in a field, and reads with a written value."""
-        echoes = all(
-            guess.answered(path, [call])[0] in (None, guess.value_of("argument", call))
-            for call in writes[:50]
-        )
-        return (
-            echoes and writes_have(guess, path) and is_written(path) and not _holds_flags(guess, path, calls)
-        )
+    def rank(path: str) -> _Rank | None:
+        if any(guess.reading.role(path, call.function) in ("argument", "value") for call in writes):
+            return _Rank.VALUE
+        is_other = any(hint.fits(path) for hint in (BOOKKEEPING, vocabulary.ERROR, LIKE_KEY))
+        if writes_have(guess, path) and not RESULT.fits(path):
+            echoes = zip(guess.answered(path, writes), writes, strict=True)
+            is_other = any(echo not in (None, guess.value_of("argument", call)) for echo, call in echoes)
+        if is_other or vocabulary.is_harmless(path) or _holds_flags(guess, path, calls):
+            return None
+        if PREDICTED.fits(path):
+            return _Rank.PREDICTION
+        is_whole_name = set(vocabulary.parts(vocabulary.last_name(path))) <= RESULT.parts
+        return _Rank.RESULT if OBSERVED.fits(path) and is_whole_name else _Rank.UNNAMED
 
-    candidates = [path for path in free if path not in named and is_own(path)]
+    others = {path: found for path in free if path not in (*named, *shared) and (found := rank(path))}
     if "transfer" in guess.calls:  # the balances are one value
-        candidates = [path for path in candidates if path.rpartition(".")[0] not in candidates]
+        parts = {path for path in others if path.rpartition(".")[0] in (*others, *named, *shared)}
     else:
-        candidates = [
-            path for path in candidates if not guess.table.holds_only_objects(path) or RESULT.fits(path)
-        ]
-    chosen = (
-        guess.first(named, is_written)
-        or sorted(filter(is_written, candidates), key=lambda path: -len(values(path) & written))[:1]
-        or guess.first(named, values)
-        or guess.first(candidates, RESULT.fits)
-        or guess.first(free, is_state)
-        or (
-            candidates
-            if len(candidates) == 1 and not any(VALUE.exactly(each) or RESULT.exactly(each) for each in named)
-            else []
-        )
-        or guess.first(named, lambda path: not tokens(guess.answered(path, calls)))
-    )
-    if chosen and guess.reading.role(chosen[0], calls[0].function) == "argument":
-        guess.assign(chosen, "value", calls[0].function)
+        parts = {path for path in others if guess.table.holds_only_objects(path) and not RESULT.fits(path)}
+    ranks = dict.fromkeys(named, _Rank.RESULT) | {path: _Rank.VALUE for path in shared if path not in named}
+    ranks |= {path: found for path, found in others.items() if path not in parts}
+    return dict(sorted(ranks.items(), key=lambda item: item[1]))
+
+
+def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) -> list[str]:
+    """Take the best-named field that has values, and note the others that may be meant.
+
+    An empty field is among those, since a store may have lost every write.
+    """
+    calls, written = guess.calls[function], written_values(guess)
+    found = {path: tokens(guess.answered(path, calls)) for path in ranks}
+    statuses = {path for path in ranks if _are_statuses(found[path], written)}
+    filled = [path for path in ranks if found[path] and path not in statuses]
+    empty = [path for path in ranks if not found[path]]
+    if filled:
+        chosen = min(filled, key=lambda path: (ranks[path], -len(found[path] & written)))
+        rivals = [path for path in filled if ranks[path] == ranks[chosen] or OBSERVED.fits(path)]
+        rivals += [path for path in empty if _may_be_lost_result(guess, path, calls, ranks, chosen)]
+        rivals = [path for path in rivals if not f"{path}.".startswith(f"{chosen}.")]
+        rivals = [path for path in rivals if not chosen.startswith(f"{path}.")]
+        guess.contests.append(Contest("result", function, chosen, rivals))
+        if ranks[chosen] == _Rank.PREDICTION and not rivals:
+            return []
+    else:
+        named = [path for path in empty if ranks[path] <= _Rank.VALUE]
+        with_zeros = guess.first(named, lambda path: guess.words_of(path, calls).keys() - {""})
+        if not named:
+            return []
+        chosen = (with_zeros or named)[0]
+    if guess.reading.role(chosen, function) == "argument":
+        guess.assign([chosen], "value", function)
         return []
-    return chosen
+    return [chosen]
+
+
+def _are_statuses(found: set[Any], written: set[Any]) -> bool:
+    """Return whether the words of a field tell how reads ended. A word that writes store is a value."""
+    return found.isdisjoint(written) and all(
+        vocabulary.meaning_of_status(str(word)) or are_flags([word]) for word in found
+    )
+
+
+def _may_be_lost_result(
+    guess: Guess, path: str, calls: Sequence[GuessedCall], ranks: Mapping[str, _Rank], chosen: str
+) -> bool:
+    """Return whether a field that reads leave empty may be their result, in place of the chosen one."""
+    if not guess.is_logged(path, calls) or _holds_flags(guess, path, calls):
+        return False
+    is_unused = not any(guess.table.column(path))
+    if ranks[chosen] == _Rank.RESULT:
+        return ranks[path] == _Rank.RESULT and is_unused
+    if ranks[path] <= _Rank.VALUE:
+        return ranks[path] < ranks[chosen] and not (ranks[path] == _Rank.VALUE and OBSERVED.fits(chosen))
+    return is_unused and not any(hint.fits(path) for hint in OFTEN_EMPTY)
 
 
 def writes_have(guess: Guess, path: str) -> bool:

@@ -1,7 +1,6 @@
 """The second step of a guess: the key, the argument and the result of each function.
 
-Names come first. Where they say nothing, the result of a read and the expected value of a cas are the fields
-that hold the same sort of values as writes are given, whenever those were written.
+Names come first, and then shapes. Where both leave several readings, the user is asked (`rivals.py`).
 """
 
 from __future__ import annotations
@@ -47,7 +46,10 @@ def guess_values(guess: Guess) -> None:
 
 
 def _name_codes(guess: Guess) -> None:
-    """Name functions that are numbers or flags, as Go's enums are, by what they take and return."""
+    """Ask for the names of functions that are numbers or flags, as Go's enums are.
+
+    Their effects only suggest names: an append that loses the old value looks just like a put.
+    """
     codes = [name for name in guess.calls if name.lstrip("-").isdigit() or name in ("true", "false")]
     if not codes:
         return
@@ -57,8 +59,11 @@ def _name_codes(guess: Guess) -> None:
         for code, function in named.items():
             calls = [call._replace(function=function) for call in guess.calls.pop(code)]
             guess.calls.setdefault(function, []).extend(calls)
-        meanings = ", ".join(f"{code} as {function}" for code, function in sorted(named.items()))
-        guess.remarks.append(f"functions were named by their arguments and results: {meanings}")
+        pairs = tuple(sorted(named.items()))
+        words = " and ".join(f"{code} is meant to be {vocabulary.with_article(name)}" for code, name in pairs)
+        unnamed = Choice(words=tuple((code, "NAME") for code, _ in pairs))
+        path, suggested = guess.reading.fields("function")[0], Alternative(words, Choice(words=pairs))
+        guess.questions.append(Question(path, unnamed, (suggested,), is_required=True))
         return
     example = ",".join(f"{code}={named.get(code, 'NAME')}" for code in sorted(codes))
     problem = f"the operation's name is the number {codes[0]}: name the numbers, as in --rename {example}"

@@ -14,6 +14,8 @@ Each other field gets a `Question` that is *required*: only the user can settle 
 one, which withholds a pass if it wouldn't hold with those errors as refusals.
 
 A file in the native format is asked only about the fields that are no notes (`further_fields.py`).
+But in every format, a flag that only the completions of a cas have, and that takes both values, may say
+whether it matched. It gets a required question unless it has been read as an outcome.
 """
 
 from __future__ import annotations
@@ -77,6 +79,10 @@ def ask_about_leftovers(guess: Guess) -> None:
     guess.questions += leftovers.possible_refusals()
     if guess.is_native:
         guess.questions += [*leftovers.unread_flags(), *_contradictions(guess)]
+    for question in leftovers.flags_of_comparisons():
+        earlier = [asked for asked in guess.questions if asked.path == question.path]
+        if not any(asked.is_required for asked in earlier):
+            guess.questions[:] = [*(asked for asked in guess.questions if asked not in earlier), question]
 
 
 def _contradictions(guess: Guess) -> Iterator[Question]:
@@ -330,6 +336,35 @@ class _Leftovers:
         ]
         answers = (*suspected, *offers(guess, path, functions, calls, self._words_of_found_values(path)))
         return Question(path, ignoring(guess, path, functions), answers, is_required=True)
+
+    def flags_of_comparisons(self) -> Iterator[Question]:
+        """Yield a question for each flag of a cas alone whose two values are read alike."""
+        guess = self._guess
+        functions = [function for function in guess.calls if vocabulary.kind_of(function) == "cas"]
+        calls = [call for function in functions for call in self._answered[function]]
+        for path in self._table.paths if calls else ():
+            if (
+                guess.words_of(path, calls).keys() - {""} == {"true", "false"}
+                and set(having := guess.functions_with(path)) <= set(functions)
+                and not (guess.has_events and any(guess.asked(path, calls)))
+                and not any(self._is_read_as_flag(path, function) for function in having)
+            ):
+                name = self._table.short_name(path)
+                matched = Alternative(
+                    f"{name} tells whether a cas matched", Choice(fields=(("applied", name),))
+                )
+                refused = alternative_for(guess, path, "true", "mismatch", calls)
+                yield Question(path, Choice(ignored=(name,)), (matched, refused), is_required=True)
+
+    def _is_read_as_flag(self, path: str, function: str) -> bool:
+        """Return whether the user, the reading or the user's model settles what a flag says."""
+        guess = self._guess
+        if path in guess.stated or guess.is_renamed(path):
+            return True
+        if self._reading.role(path, function) == "outcome":
+            return len({self._reading.meaning(path, word, function) for word in ("true", "false")}) > 1
+        is_passed_on = any(path.startswith(f"{whole}.") for whole in self._passed_on)
+        return is_passed_on or not self._has_no_role(path, function)
 
     def unread_flags(self) -> Iterator[Question]:
         """Yield a question for each field of a native log that is no note, and says no to some writes."""

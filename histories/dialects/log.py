@@ -16,6 +16,7 @@ from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
 from .reading import ANY
 from .records import LogRecord, Table
+from .rivals import ask_about_rivals
 from .skipped import ask_about_skipped
 from .stated import account_for_stated
 from .translation import Translation
@@ -52,6 +53,7 @@ class Log:
             guess_values(guess)
             guess_outcomes(guess)
             guess.apply_options_by_function()
+            ask_about_rivals(guess)
             ask_about_leftovers(guess)
             ask_about_skipped(guess)
         self.reading = guess.reading

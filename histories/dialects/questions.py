@@ -16,6 +16,7 @@ from .guess_results import written_values
 from .guess_times import NUMBER, intervals, overlaps
 from .reading import ANY, Alternative, Choice, Question
 from .records import tokens
+from .rivals import as_role
 from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
 
 if TYPE_CHECKING:
@@ -54,7 +55,6 @@ def offers(
         for role, noun, fits in (
             ("process", "client", _may_be_client),
             ("time", "time", _may_be_time),
-            ("value", "value", _may_be_value),
         )
         if fits(guess, path)
     ]
@@ -73,7 +73,7 @@ def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
 
 
 def _meanings_of_answer(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-    """Yield the roles that would check what writes answer in a field, as far as its values fit them."""
+    """Yield the roles that would check what functions answer in a field, as far as its values fit them."""
     name = guess.table.short_name(path)
     for function in functions:
         kind, subject = vocabulary.kind_of(function), vocabulary.with_article(function)
@@ -82,6 +82,8 @@ def _meanings_of_answer(guess: Guess, path: str, functions: Sequence[str]) -> It
         if kind == "add" and answers and all(type(each) is int for each in answers):
             yield Alternative(f"{name} is the total after {subject}", Choice(fields=(("total", name),)))
             yield Alternative(f"{name} is the total before {subject}", previous)
+        elif kind == "read" and not tokens(answers).isdisjoint(written_values(guess)):
+            yield as_role(guess, path, "result", function)
         elif kind in ("write", "delete", "cas") and not tokens(answers).isdisjoint(written_values(guess)):
             yield Alternative(f"{name} is the value that {subject} found", previous)
 
@@ -95,16 +97,6 @@ def _is_identifier(guess: Guess, path: str) -> bool:
     words = guess.words_of(path, (call for calls in guess.calls.values() for call in calls))
     is_named = any(hint.fits(path) for hint in (vocabulary.ID, vocabulary.REVISION, vocabulary.VERSION))
     return is_named or ("" not in words and len(words) == words.total() > 1)
-
-
-def _may_be_value(guess: Guess, path: str) -> bool:
-    """Return whether a field of every write varies more than the unnamed one that is read as their value."""
-    writes = guess.of_kind("write", "insert")
-    chosen = guess.reading.fields("argument", writes[0].function) if writes else []
-    if not chosen or vocabulary.VALUE.fits(chosen[0]) or chosen[0] in guess.stated:
-        return False
-    values = guess.asked(path, writes)
-    return None not in values and len(tokens(values)) > len(tokens(guess.asked(chosen[0], writes)))
 
 
 def _may_be_time(guess: Guess, path: str) -> bool:

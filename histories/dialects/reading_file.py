@@ -71,7 +71,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import printable
 from ..readers.times import UNITS
-from .reading import ANY, MEANINGS, ROLES, Reading
+from .reading import ANY, MEANINGS, ROLES, SKIP, Reading
 from .records import word_of
 
 if TYPE_CHECKING:
@@ -195,7 +195,9 @@ def _functions(log: Log) -> Iterator[str]:
     unknown = [name for name in log.unknown_functions if name not in renamed.values()]
     if renamed or unknown:
         yield "[functions]"
-        yield from (f"{_key(word)} = {_text(function)}" for word, function in renamed.items())
+        asked = {word for question in log.questions for word, _ in question.assumed.words}
+        for word, function in renamed.items():
+            yield f"{'# ' * (word in asked and function != SKIP)}{_key(word)} = {_text(function)}"
         yield from (f'# {_key(name)} = "NAME"  # no built-in model has this function' for name in unknown)
 
 

@@ -97,6 +97,8 @@ LIKE_KEY = _hint(
     " resource entity record url uri file znode pk counter",
 )
 KEY_SPACE = _hint("", "table bucket namespace ns tenant db database collection column cf keyspace family")
+DATABASE = _hint("", "db database base")
+"""A database may hold keys of its own, or be one of several servers that should agree."""
 VALUE = _hint(
     "value input arg args argument val data v request body payload",
     "value val arg payload element elem amount delta written write content",
@@ -106,6 +108,10 @@ RESULT = _hint(
     "result output out ret returned observed read got seen actual value val",
 )
 EXPECTED = _hint("old expected expect compare prev from", "old expected expect exp compare cmp prev previous")
+OBSERVED = Hint(RESULT.names, RESULT.parts - {"value", "val"})
+"""The names that can only be those of a result."""
+PREDICTED = _hint("", "expected expect exp want wanted should model oracle golden predicted")
+"""What a test thinks that a read should return."""
 NEW = _hint("new swap next desired update to", "new next desired")
 TRANSFER = _hint("from to amount accounts")
 VERSION = _hint("version")
@@ -117,6 +123,7 @@ MARKS = ("happened", "final", "final?", "seek-to-beginning?")
 STATUS = _hint("status outcome state code rc type", "status outcome code errno")
 ERROR = _hint("error err exception reason", "error err errmsg exception exc failure throwable")
 MESSAGE = _hint("", "message msg detail details reason why description note text")
+REMARK = _hint("", "notes comment comments remark remarks extra tags labels meta metadata ttl")
 OF_RETRIES = _hint("", "last prev previous retry retried first")
 """The error of an earlier attempt is not the outcome."""
 FLAGS = {

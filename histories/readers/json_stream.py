@@ -12,8 +12,9 @@ import re
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from ..errors import Doubt, NoHistoryError, OuterFields
+from ..errors import Doubt, HistoryError, NoHistoryError, OuterFields
 from .json_array import Window, read_element, read_elements
+from .json_lines import MAX_ENTRY_DEPTH, depth
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -71,6 +72,9 @@ def read_json_object(source: Source) -> Iterator[Entry]:
 
 
 def _note_outer_fields(source: Source, outline: str) -> None:
+    if depth(outline.encode(errors="replace")) > MAX_ENTRY_DEPTH:
+        message = f"a field beside the operations is nested deeper than {MAX_ENTRY_DEPTH} levels"
+        raise HistoryError(source.name, None, message)
     try:
         outer, _ = json.JSONDecoder().raw_decode(outline.lstrip())
     except (ValueError, RecursionError):

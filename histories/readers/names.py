@@ -76,6 +76,11 @@ def is_ours(fields: Mapping[str, Any]) -> bool:
         return True
     from ..dialects import vocabulary
 
+    has_times = (
+        any(hint.exactly(str(name)) for name in fields) for hint in (vocabulary.START, vocabulary.END)
+    )
+    if fields["type"] != "invoke" and "f" in fields and all(has_times):
+        return False
     if "f" not in fields and any(
         vocabulary.FUNCTION.exactly(str(name)) for name in fields.keys() - NATIVE_FIELDS
     ):

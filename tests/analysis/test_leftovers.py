@@ -32,7 +32,7 @@ HARMLESS = {
     "serial number": lambda at: {"request_id": f"r{at}"},
     "revision": lambda at: {"revision": 5 + at},
     "constant": lambda _: {"zork": False},
-    "empty": lambda at: {"zork": [] if at % 2 else None},
+    "empty": lambda at: {"tags": [] if at % 2 else None},
     "option of reads": lambda at: {"zork": "quorum"} if (at % 2 and at < 16) or at == 18 else {},
     "copy of the argument": lambda at: {"zork": f"v{at // 2}" if at < 16 else "aba"[at - 16]},
 }

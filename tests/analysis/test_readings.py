@@ -223,14 +223,12 @@ def test_a_path_in_a_reading_needs_no_quotes(tmp_path):
         line | {"in": {"zork": line.pop("zork")}} for line in json.loads(json.dumps(DOUBTFUL["a key"][0]))
     ]
     (tmp_path / "mine.toml").write_text('[fields]\nin.zork = "key"')
-    assert (
-        splitbrain.check([{**each, "zork": None} for each in lines], reading=tmp_path / "mine.toml").valid
-        is True
-    )
+    lines = [{name: value for name, value in line.items() if name != "zork"} for line in lines]
+    assert splitbrain.check(lines, reading=tmp_path / "mine.toml").valid is True
 
 
 @pytest.mark.parametrize("valid", [True, False])
-def test_porcupines_operations_need_no_client_and_no_names_for_their_codes(valid):
+def test_porcupines_operations_need_no_client_but_names_for_their_codes(valid):
     calls = [
         (1, "a", 1, 9),
         (0, "a", 5, 12),
@@ -248,7 +246,8 @@ def test_porcupines_operations_need_no_client_and_no_names_for_their_codes(valid
         }
         for op, value, call, end in calls
     ]
-    assert splitbrain.check(lines).valid is valid
+    assert "use --rename 0=get --rename 1=put." in splitbrain.check(lines).reason
+    assert splitbrain.check(lines, rename={"0": "get", "1": "put"}).valid is valid
 
 
 @pytest.mark.parametrize("layout", ["ours", "rows"])

@@ -17,6 +17,8 @@ The interpretations, with their evidence and the option that confirms each:
         (`--order clocks`).
     "83" means 83.
         Every write is a number and every read the text of one, or the other way round (`--numbers text`).
+    83.0 means 83.
+        A number was written in one of those forms, and read in the other (`--numbers text`).
     A word means "no value".
         One text, or -1, or a queue's 0, was read and never written, and only where nothing was stored
         (`--null 'not found'`).
@@ -187,6 +189,8 @@ def _clocks(case: HistoryToDecide) -> Proposal | None:
 
 
 def _numbers(case: HistoryToDecide) -> Proposal | None:
+    if values.are_integers_floats(case.history):
+        return Proposal("numbers such as 3 and 3.0 are the same", "--numbers text", values.as_numbers)
     if not values.are_numbers_text(case.history):
         return None
     return Proposal("strings of digits are read as numbers", "--numbers text", values.as_numbers)

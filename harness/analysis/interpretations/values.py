@@ -1,6 +1,7 @@
 """Evidence that a file spells values differently where it writes and where it reads.
 
 - A store that holds only text answers `"83"` after 83 was written.
+- A client that parses all numbers as floats reads 83.0.
 - A client logs a word such as "not found", or -1, where there was no value.
 - A value was read that no operation in the file writes.
 """
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.builder import READS
 from splitbrain.histories.history import INFO, OK, History
+from splitbrain.histories.keys import whole
 from splitbrain.histories.tabled import Tabled
 
 if TYPE_CHECKING:
@@ -70,6 +72,15 @@ def are_numbers_text(history: History) -> bool:
     return (written, read) in (({int}, {str}), ({str}, {int}))
 
 
+def are_integers_floats(history: History) -> bool:
+    """Return whether one of the first reads returns a written integer as a float, or vice versa."""
+    written, read = set[tuple[bool, float]](), set[tuple[bool, float]]()
+    for access in islice(_accesses(history), FIRST_OPERATIONS):
+        for numbers, value in zip((written, read), access, strict=True):
+            numbers.update((type(leaf) is int, leaf) for leaf in _leaves(value) if type(leaf) in (int, float))
+    return any((not is_integer, number) in written for is_integer, number in read - written)
+
+
 def _kind(value: Any) -> type:
     """Return int for a number, str for the text of one, and object for anything else."""
     if type(value) in (int, float):
@@ -78,13 +89,13 @@ def _kind(value: Any) -> type:
 
 
 def as_numbers(history: History) -> History:
-    """Return the history with every text of a number replaced by that number."""
+    """Return the history with every text of a number replaced by that number, and 3.0 by 3."""
 
     def parsed(value: Any) -> Any:
         if type(value) is str:
             match = NUMBER.fullmatch(value)
-            return value if match is None else int(value) if match[1] is None else float(value)
-        return [parsed(each) for each in value] if isinstance(value, list) else value
+            return value if match is None else int(value) if match[1] is None else whole(float(value))
+        return [parsed(each) for each in value] if isinstance(value, list) else whole(value)
 
     values, results = list(map(parsed, history.values)), list(map(parsed, history.results))
     return replace(history, values=values, results=results, actions=None)
