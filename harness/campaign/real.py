@@ -30,6 +30,7 @@ from ..store.directory import RunDirectory
 from ..store.run_journals import FAILED, RunResult
 from ..support.server_settings import names_running_system, skip_idle_seconds
 from ..support.subcommand import Subcommand
+from ..verdict import Cause
 from .bounds import read_bound
 
 if TYPE_CHECKING:
@@ -70,6 +71,8 @@ def deploy_one(test: Test, run: RunResult, store: Path) -> RunResult:
 def _result(test: Test, run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
     violations = () if test.canary else verdict.get("violations")
     run = run.with_verdict(verdict, *(finding.id for finding in fingerprints(run.system, violations or ())))
+    if verdict.get("error") == "usage":
+        run = replace(run, causes=(Cause.SET_UP.value,))
     if run.verdict == FAILED:
         return replace(run, where=verdict.get("run"), away=verdict.get("away", {}))
     if run.verdict == "unknown" and test.hosts:

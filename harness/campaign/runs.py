@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -13,7 +14,9 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..plugins import registry
+from ..runner.run import FAILED_START
 from ..store.run_journals import RunResult
+from .leftovers import WORK
 from .real import deploy_one
 from .simulated import simulate_one
 
@@ -48,12 +51,23 @@ class Runs:
             is_first = run.seed == self.first
             run = simulate_one(test, run, store, check_determinism=is_first and not test.canary)
         else:
-            run = deploy_one(test, run, store)
+            run = self._keep_failed_start(deploy_one(test, run, store), store)
         if run.verdict == "valid" and run.seed != self.first:
             run = replace(run, where=None)  # one real pass of each test is kept, for trends and comparisons
         if run.where is None:
             shutil.rmtree(store, ignore_errors=True)
         return replace(run, seconds=round(perf_counter() - begun, 4))
+
+    def _keep_failed_start(self, run: RunResult, store: Path) -> RunResult:
+        """Move the logs of nodes that did not come up to the campaign's folder. Each test keeps its first."""
+        # A worker on another machine has no such folder.
+        for left in store.glob(f"*/{FAILED_START}") if self.work.name == WORK else ():
+            kept = self.work.parent / FAILED_START / f"test-{run.number % len(self.tests) + 1}"
+            with suppress(OSError):
+                kept.parent.mkdir(exist_ok=True)
+                left.rename(kept)
+            return replace(run, reason=run.reason.replace(str(left), str(kept)))
+        return run
 
     def begun(self, number: int, reason: str = "") -> RunResult:
         """Return a run that was not carried out, and why not."""

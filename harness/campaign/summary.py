@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..conclusion.doubts import Doubt
 from ..conclusion.summary import summary_of, unrepeated_crash
-from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
+from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
@@ -253,7 +253,8 @@ def _conclude(
         return INVALID, crash + about_expected
     if broken and summary.valid is not False:
         counted = plural(len(broken), "run")
-        return HARNESS, f"{counted} could not be carried out. The first: {broken[0].reason}{about_expected}"
+        code = USAGE if all(Cause.SET_UP in run.causes for run in broken) else HARNESS
+        return code, f"{counted} could not be carried out. The first: {broken[0].reason}{about_expected}"
     if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
         return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{about_expected}"
     return summary.exit_code, summary.reason + about_expected

@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from jinja2 import Environment
     from markupsafe import Markup
 
+CONTROLS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+
 
 def render(template: str, **what: Any) -> str:
     """Return a page."""
@@ -31,11 +33,19 @@ def _templates() -> Environment:
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
+        finalize=_without_controls,
     )
     environment.filters["number"] = "{:,}".format
     environment.filters["code"] = _with_code
     environment.filters["arrows"] = _with_whole_arrows
     return environment
+
+
+def _without_controls(value: object) -> object:
+    """Replace the characters that could reorder a page's text, or act on a terminal that shows it."""
+    if isinstance(value, str) and CONTROLS.search(value):
+        return type(value)(CONTROLS.sub("\N{REPLACEMENT CHARACTER}", value))  # markup stays markup
+    return value
 
 
 def _with_code(sentence: str) -> Markup:
@@ -57,4 +67,5 @@ def _with_whole_arrows(sentence: str) -> Markup:
 
 def for_script(data: Any) -> str:
     """Return JSON that is safe in a script element. Only "<" could close it or open a comment."""
-    return json.dumps(data, separators=(",", ":"), ensure_ascii=False).replace("<", "\\u003c")
+    text = json.dumps(data, separators=(",", ":"), ensure_ascii=False).replace("<", "\\u003c")
+    return CONTROLS.sub(lambda found: f"\\u{ord(found[0]):04x}", text)

@@ -77,6 +77,16 @@ def test_a_new_finding_outranks_everything(conclude):
     assert (summary["exit_code"], summary["valid"]) == (1, False)
 
 
+def test_a_run_that_was_refused_is_a_mistake_of_the_set_up(conclude):
+    summary = conclude({"verdict": "failed", "reason": "a file is missing", "causes": ("set-up",)})
+    assert (summary["exit_code"], "outage" in render_campaign(summary)) == (64, False)
+
+
+def test_the_page_has_no_control_characters_of_a_crash(conclude):
+    page = render_campaign_page(conclude(({"kind": "CRASH", "summary": "a\x1b\x9b\u202eb", "evidence": {}},)))
+    assert set(page).isdisjoint("\x1b\x9b\u202e")
+
+
 def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
     summary = conclude(VALID, {"verdict": "failed", "reason": "died"})
     assert summary["exit_code"] == 70
