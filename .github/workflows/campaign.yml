@@ -39,11 +39,12 @@ jobs:
         with:
           path: splitbrain-runs
           key: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
+      - name: Pack the results
+        if: ${{ always() }}
+        run: |
+          tar -czSf splitbrain-results.tar.gz --ignore-failed-read splitbrain-runs splitbrain-pages splitbrain.xml
       - uses: actions/upload-artifact@v7
         if: ${{ always() }}
         with:
           name: splitbrain
-          path: |
-            splitbrain-runs
-            splitbrain-pages
-            splitbrain.xml
+          path: splitbrain-results.tar.gz

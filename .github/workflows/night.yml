@@ -18,9 +18,11 @@ jobs:
       # Tests make network namespaces and mount file systems. An init process reaps the nodes that they kill.
       options: --privileged --init
     steps:
-      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git make python3-dev python3-venv gcc
+      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git procps make python3-dev python3-venv gcc
+      # The runner's kernel denies user namespaces to ordinary users, also in a privileged container.
+      - run: sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
       - uses: actions/checkout@v7
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

@@ -22,9 +22,11 @@ jobs:
       # Tests make network namespaces and mount file systems. An init process reaps the nodes that they kill.
       options: --privileged --init
     steps:
-      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git
+      - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git procps
+      # The runner's kernel denies user namespaces to ordinary users, also in a privileged container.
+      - run: sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
       - uses: actions/checkout@v7
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

@@ -57,6 +57,8 @@ INDEX = "PIP_INDEX_URL"
 BY_NAME = re.compile(r"splitbrain\s*(\[[^\]]*\])?\s*([<>=!~][^@/]*)?", re.IGNORECASE)
 ALWAYS = "if: ${{ !cancelled() }}"
 AT_NIGHT = "github.event_name == 'schedule'"
+ARCHIVE = "splitbrain-results.tar.gz"
+"""GitHub rejects a whole artifact if one name in it has a colon or the like, as a server's files may."""
 GITHUB_MINUTES = 360
 """GitHub ends a job on its own runners after this long, whatever its timeout."""
 
@@ -312,8 +314,10 @@ def github(job: Job, _file: str) -> str:
         *_indent(6, "- uses: actions/checkout@v7", *history, *steps, "- name: Report", f"  {ALWAYS}"),
         *_indent(6, *_script(*job.reports("github"))),
         *_indent(6, *_github_cache(job, "save")),
+        *_indent(6, "- name: Pack the results", "  if: ${{ always() }}"),
+        *_indent(6, *_script(f"tar -czSf {ARCHIVE} --ignore-failed-read {STORE} {PAGES} {JUNIT}")),
         *_indent(6, "- uses: actions/upload-artifact@v7", "  if: ${{ always() }}", "  with:"),
-        *_indent(10, "name: splitbrain", "path: |", f"  {STORE}", f"  {PAGES}", f"  {JUNIT}"),
+        *_indent(10, "name: splitbrain", f"path: {ARCHIVE}"),
     )
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..backends.capabilities import BUILDS, NAMESPACES, REMOTE, STEPS, can, has
+from ..backends.hosts.packages import package_names
 from ..errors import UsageError
 from ..faults.lookup import hits_disks
 from ..faults.targets import split_aim
@@ -106,11 +107,11 @@ def needs_of(
             if built
             else f"the programs of {system.name}, whose adapter lists no Debian `packages`"
         )
-    # As in `Servers.packages`, a text with a blank is no Debian package.
-    packages = {each for each in wanted if " " not in each}
+    packages = {name for source in wanted for name in package_names(source)}
     has_hosts = has(on or "", REMOTE)
     if has_hosts:  # the servers and the faults are there
-        packages = {*packages, "openssh-client"}.difference(getattr(system, "packages", {}).values())
+        of_servers = map(package_names, getattr(system, "packages", {}).values())
+        packages = {*packages, "openssh-client"}.difference(*of_servers)
         privileged = False
     return Needs(
         has_hosts=has_hosts,
@@ -118,7 +119,7 @@ def needs_of(
         privileged=privileged,
         libraries=_libraries([system, *nodes]),
         packages=tuple(sorted(packages.union(FOR_REAL_FAULTS if privileged else ()))),
-        others=tuple(sorted({each for each in wanted if " " in each})),
+        others=tuple(sorted({source for source in wanted if not package_names(source)})),
     )
 
 

@@ -349,3 +349,8 @@ def test_a_job_with_hosts_logs_in_and_installs_the_server_there(provider, capsys
     assert "$SPLITBRAIN_SSH_KEY" in job
     assert "SPLITBRAIN_KNOWN_HOSTS" in warnings
     assert not re.search("etcd-server|privileged", job)
+
+
+def test_a_job_installs_each_of_several_packages_for_one_program(capsys):
+    assert main(["ci", "github", "patroni", *INSTALL, "--output=-"]) == 0
+    assert re.search(r"install .*patroni .*python3-etcd", capsys.readouterr().out)

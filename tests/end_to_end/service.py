@@ -54,6 +54,8 @@ class Service:
             _copy(desk.folder / name, place / "kept" / name)
         # GitHub's zip file has copies in place of links, and no permissions.
         shutil.unpack_archive(shutil.make_archive(place / "kept", "zip", place / "kept"), place / "artifact")
+        for archive in (place / "artifact").glob("*.tar.gz"):
+            assert desk.shell(f"tar -xf '{archive}' -C '{archive.parent}'").returncode == 0
         shutil.rmtree(desk.folder)
         return Job(is_green, log, place / "artifact")
 
@@ -77,6 +79,9 @@ class Service:
                 self._save(key, desk.folder / given["path"])
             elif action == "actions/upload-artifact":
                 kept = given["path"].split()
+                assert all((desk.folder / name).is_file() for name in kept), (
+                    "GitHub rejects some names in folders"
+                )
             elif "run" in step and step["name"] != "Install":
                 variables |= dict(line.split("=", 1) for line in added.read_text().splitlines())
                 done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables)

@@ -30,11 +30,21 @@ if ! grep -qs SPLITBRAIN_INSTALLS $policy; then
 fi
 trap 'mv $policy.before-splitbrain $policy 2>/dev/null || rm $policy' EXIT
 export SPLITBRAIN_INSTALLS=1 DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-apt-get -qq update 9<&- || true
-apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends --no-remove --no-upgrade "$@" 9<&-
+waited=0
+until said=$(LC_ALL=C apt-get -qq update 2>&1 9<&-); do
+    case $said in *"Could not get lock"*) [ $((waited += 2)) -le 300 ] && sleep 2 && continue ;; esac
+    failed_update=$said
+    break
+done
+apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends --no-remove --no-upgrade "$@" 9<&- ||
+    { [ -z "$failed_update" ] || echo "Before that, the update failed: $failed_update" | head -n 1; exit 1; }
 """
 """Debian's packages ask `policy-rc.d` whether they may start a service. Ours refuses only for this command,
-and otherwise asks the host's own, so it does no harm if the host goes down before it is removed."""
+and otherwise asks the host's own, so it does no harm if the host goes down before it is removed.
+
+apt waits only for dpkg's lock, so we wait for that of the lists. If an update fails otherwise, as it does for
+one dead repository, the old lists may still do.
+"""
 
 DNF = 'dnf --quiet --assumeyes --setopt=install_weak_deps=False install "$@"'
 """The packages of Fedora and its relatives start no service."""

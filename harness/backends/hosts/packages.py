@@ -31,7 +31,13 @@ NAMES_FOR_DNF = {
     "postgresql": "postgresql-server",
     "redis-server": "redis",
 }
-"""Adapters name Debian's packages. Any other is taken to have the same name."""
+"""Adapters name Debian's packages. Any other is taken to have the same name. None was tried with dnf."""
+NOTES_FOR_DNF = {
+    "etcd": "RHEL 9 and its relatives have etcd only in a further repository.",
+    "galera": "galera has its library below /usr/lib64, so link /usr/lib/galera to its folder.",
+    "iptables": "On RHEL 10, iptables also needs kernel-modules-extra.",
+    "redis": "RHEL 10 has Valkey in place of redis, and Amazon Linux calls the program redis6-server.",
+}
 
 
 class Requirement(NamedTuple):
@@ -67,7 +73,9 @@ def installation_allowed() -> Iterator[None]:
 def package_names(source: str) -> list[str]:
     """Return the packages in a value of an adapter's `packages`, or none if that is a sentence."""
     words = source.split()
-    is_list = all(map(PACKAGE_NAME.fullmatch, words)) and ENGLISH.isdisjoint(words[1:])
+    is_list = (
+        all(map(PACKAGE_NAME.fullmatch, words)) and ENGLISH.isdisjoint(words[1:]) and words[:1] != ["the"]
+    )
     return words if is_list else []
 
 
@@ -91,6 +99,16 @@ class Lack(NamedTuple):
         """The packages that would help, by the host's names for them."""
         names = {name for needed in self.requirements for name in package_names(needed.source)}
         return sorted({NAMES_FOR_DNF.get(name, name) for name in names} if self.manager == "dnf" else names)
+
+    @property
+    def caveats(self) -> list[str]:
+        """What to know before relying on those names."""
+        if self.manager != "dnf" or not self.packages:
+            return []
+        unverified = (
+            "These names for dnf are not verified; `dnf provides '*/bin/PROGRAM'` finds the right ones."
+        )
+        return [unverified, *(NOTES_FOR_DNF[name] for name in self.packages if name in NOTES_FOR_DNF)]
 
     @property
     def stops_the_system(self) -> bool:
@@ -120,7 +138,7 @@ class Lack(NamedTuple):
                 f"The host has neither apt nor dnf; install what Debian calls {', '.join(self.packages)}."
             )
         missing = ", ".join(dict.fromkeys(needed.programs[0] for needed in self.requirements))
-        return HostFailure("not installed", missing, " ".join(advice))
+        return HostFailure("not installed", missing, " ".join([*advice, *self.caveats]))
 
 
 def refuse_lacking(lacks: Mapping[str, Lack]) -> UsageError:

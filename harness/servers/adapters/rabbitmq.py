@@ -20,7 +20,9 @@ class RabbitMQ(Servers):
     """Three RabbitMQ nodes with a quorum queue. Publishes are confirmed, and deliveries acknowledged."""
 
     port = 5672
-    packages = {"rabbitmq-server": "rabbitmq-server from conda-forge, and put its folder on the PATH"}
+    packages = {
+        "rabbitmq-server": "rabbitmq-server from conda-forge or Debian, and put its folder on the PATH"
+    }
     workloads = ("queue",)
     takes = ("int64", "negative")
     tolerates = ("partition", "kill", "pause", "power-cut")

@@ -68,7 +68,7 @@ class Valkey(Servers):
     port = 6379
     tag = TAG
     nodes = 1
-    packages = {"valkey-server": "valkey-server from conda-forge, and put it on the PATH"}
+    packages = {"valkey-server": "valkey-server from Debian 13 or conda-forge, and put it on the PATH"}
     workloads = ("register", "kv", "set", "set-full")
     takes: ClassVar[str | tuple[str, ...]] = "all"
     tolerates: ClassVar[tuple[str, ...]] = ("kill", "power-cut", "disk-error", "full-disk", "slow-disk")
