@@ -32,6 +32,7 @@ DEBIAN_PACKAGES = {
     "musl-gcc": "musl-tools",
     "mysqld": "mysql-server",
     "nft": "nftables",
+    "node": "nodejs",
     "ps": "procps",
     "psql": "postgresql",
     "qemu-system-x86_64": "qemu-system-x86",

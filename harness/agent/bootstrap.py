@@ -100,8 +100,11 @@ def main() -> None:
         _held = enter(folder)
         if not read(archive, order["digest"]):
             archive.unlink(missing_ok=True)  # runs that are going on have links to it
+            archive.touch(0o600)  # it has the source of the user's system
             archive.write_bytes(content)
         archive.touch()
+        for file in (folder / LOCK, *folder.glob(f"{ARCHIVE}*")):
+            file.chmod(0o600)  # earlier releases left them readable
         expire(folder)
         run = folder / f"{RUN}{order['run']}"
         run.mkdir(0o700)
@@ -219,6 +222,12 @@ def make_private(folder: Path) -> None:
             ) from None
     if shutil.disk_usage(folder).free < MIN_FREE_BYTES:
         raise OSError(errno.ENOSPC, f"less than {MIN_FREE_BYTES // 1_000_000} MB are free", str(folder))
+
+
+def let_others_pass(folder: Path) -> None:
+    """Let a server's user reach its files in our folder, unless that would expose any that aren't ours."""
+    if all(entry.name.startswith("splitbrain-") for entry in folder.iterdir()):
+        folder.chmod(folder.stat().st_mode | stat.S_IXGRP | stat.S_IXOTH)
 
 
 def enter(folder: Path) -> FileIO:

@@ -22,7 +22,7 @@ import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -62,6 +62,7 @@ def main() -> None:
             _renew()
             say(examination.answer(json.loads(line)))
     finally:
+        examination.mounts.close()
         undo(folder)
 
 
@@ -75,7 +76,8 @@ class Examination:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._journal = UndoJournal(folder)
-        self._depot = Depot(folder, say, _renew)
+        self.mounts = ExitStack()
+        self._depot = Depot(folder, say, _renew, self.mounts)
         self._listener: socket.socket | None = None
         self._datagrams = socket.socket(type=socket.SOCK_DGRAM)
 

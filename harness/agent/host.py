@@ -25,7 +25,7 @@ import base64
 import socket
 import sys
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -60,6 +60,7 @@ class HostAgent(Supervisor):
         self._directory = directory
         self._reserved: list[socket.socket] = []
         self._in_order = False
+        self.mounts = ExitStack()
         self.pipe.write({"host": {"identity": identity(directory.parent)}})
 
     def _command(self, message: dict[str, Any]) -> None:
@@ -89,7 +90,7 @@ class HostAgent(Supervisor):
     def _depot(self) -> Depot:
         from .supplies.depot import Depot
 
-        return Depot(self._directory, self.pipe.write, self._guard.renew)
+        return Depot(self._directory, self.pipe.write, self._guard.renew, self.mounts)
 
     def _reserve(self, nodes: list[str], ports: tuple[int, int]) -> None:
         """Reserve two ports per node for the whole run, so that they are free at each restart.
@@ -173,7 +174,8 @@ def main() -> None:
     clean(directory)  # a partition that an earlier run left would be taken for one of this run
     agent = HostAgent(guard, directory)
     try:
-        agent.run()
+        with agent.mounts:
+            agent.run()
     finally:
         guard.close()
     agent.pipe.write({"closed": {}})

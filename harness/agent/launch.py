@@ -7,6 +7,7 @@ Systems of Python nodes, Maelstrom executables, adapters, TOML files and compose
 from __future__ import annotations
 
 import json
+import os
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Required, TypedDict
@@ -111,6 +112,18 @@ class Site:
     """The parts of the clock library among those."""
     projects: Sequence[str] = ()
     """On a remote host, the folders in which the controller has the user's code."""
+    mounted: Sequence[str] = ()
+    """Those of them at which the nodes see the uploaded files (`supplies/project_mounts.py`)."""
+    libraries: Sequence[str] = ()
+    """The names, without versions, of the user's shared libraries."""
+
+    def origin_of(self, path: str) -> str | None:
+        """Return the controller's path of an uploaded file, or None for one of the host's own."""
+        places = {place: folder for folder in self.mounted for place in (folder, os.path.realpath(folder))}
+        for place, origin in ({self.bundle: ""} | places).items() if self.bundle else ():
+            if path.startswith(f"{place}/"):
+                return origin + path.removeprefix(place)
+        return None
 
     def environment(self, role: str) -> dict[str, str]:
         """Return the variables by which a node finds its uploaded files."""

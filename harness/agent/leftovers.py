@@ -18,12 +18,14 @@ import subprocess
 import sys
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import process_tree
 from .bootstrap import ARCHIVE, CACHE, LOCK, MARK, OWNER, RUN, brought_pythons, lock, remove
 from .commands import undo_all
+from .supplies.project_mounts import mount_again, remove_mount_points
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -85,6 +87,7 @@ def undo(run: Path) -> None:
     for order in run.glob(f"{UNDO}*"):
         _end_fault(run, order)
     undo_all(run)
+    remove_mount_points(run)
     for link in (OUTSIDE, BUNDLE):
         with suppress(OSError):
             shutil.rmtree((run / link).readlink(), ignore_errors=True)
@@ -93,8 +96,8 @@ def undo(run: Path) -> None:
 
 def _end_fault(run: Path, order: Path) -> None:
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), "launch"]
-    pipe = subprocess.PIPE
-    with suppress(OSError), subprocess.Popen(command, stdin=pipe, stdout=pipe, bufsize=0) as launcher:  # noqa: S603  our own archive
+    start = partial(subprocess.Popen, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+    with suppress(OSError), start(preexec_fn=partial(mount_again, run)) as launcher:
         assert launcher.stdin is not None
         assert launcher.stdout is not None
         launcher.stdin.write(order.read_bytes() + b"\n")

@@ -29,7 +29,7 @@ class Placement(ABC):
     errors: tuple[str, ...] = ()
     """The crashes of agents during `close`, in sentences. Logs and notes may then be incomplete."""
     remarks: tuple[str, ...] = ()
-    """What the inspection of a running system has to say."""
+    """What the inspection of a running system, or the upload to remote hosts, has to say."""
 
     def __init__(self, homes: Mapping[str, str]) -> None:
         self.homes = homes

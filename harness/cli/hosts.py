@@ -6,6 +6,7 @@ import json
 from functools import partial
 from itertools import cycle
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -14,8 +15,9 @@ from ..backends.hosts.admin import PlannedTest, Report, visit
 from ..backends.hosts.admin import check as check_hosts
 from ..backends.hosts.admin import clean as clean_hosts
 from ..backends.hosts.failures import refuse
-from ..errors import VALID, UsageError
+from ..errors import VALID, UndecidedError, UsageError
 from ..report.hosts import hosts_document, render_hosts
+from ..report.text import printable
 from .options import emit, json_option, names_option
 from .run import find_hosts
 from .run_flags import hosts_option, install_option, run_flag
@@ -51,7 +53,8 @@ def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool, **t
     """Check whether nodes can run on some hosts, and with which faults.
 
     This logs in to each host, lists its capabilities, and tests its connections to the others. With
-    SYSTEM it also uploads its files, and lists the packages that are missing for it and its faults.
+    SYSTEM it also lists the packages that are missing for it and its faults. Then it starts its nodes as a
+    run does, and stops them again.
 
     Exit codes: 0 all are usable; 2 one is unreachable or its disk is full; 64 one is misconfigured.
     """
@@ -59,7 +62,31 @@ def check(named: tuple[str, ...], listed: Path | None, *, json_output: bool, **t
     if not test.get("system") and (any(test.values()) or click.get_current_context().params.get("install")):
         raise UsageError("Name the system that these options are for, as in `splitbrain hosts check etcd`.")
     planned = _planned(wanted, test) if wanted and test.get("system") else None
-    return _show(wanted, partial(check_hosts, patience=CHECK_SECONDS, test=planned), json_output=json_output)
+    reports = _visit(wanted, partial(check_hosts, patience=CHECK_SECONDS, test=planned))
+    if planned is None or any(report.failure for report in reports.values()):
+        return _show(reports, json_output=json_output)
+    try:
+        remarks = _start_nodes(wanted, test)
+    except (UsageError, UndecidedError) as refusal:
+        _show(reports, refusal=str(refusal), json_output=json_output)
+        return refusal.exit_code
+    return _show(reports, remarks, json_output=json_output)
+
+
+def _start_nodes(wanted: tuple[NamedHost, ...], test: Mapping[str, Any]) -> Sequence[str]:
+    """Start and stop a system's nodes, and return the remarks on its uploads. Raises what a run would."""
+    from ..runner.deployment import cluster_for, source_of_launches
+    from ..runner.prepare import RunOptions, prepare
+
+    # A run leaves out those of its default faults that the hosts can't have.
+    prepared = prepare(RunOptions(**{**test, "faults": test.get("faults") or ()}, hosts=wanted))
+    with TemporaryDirectory(prefix="check-") as folder:
+        cluster = cluster_for(prepared.resolved, prepared.spec, Path(folder, "nodes"))
+        wrong_program = source_of_launches(prepared.resolved, prepared.spec).program_check(cluster)
+        with cluster:
+            if why := wrong_program():
+                raise UsageError(why)
+            return cluster.placement.remarks
 
 
 def _planned(wanted: tuple[NamedHost, ...], test: Mapping[str, Any]) -> PlannedTest:
@@ -85,19 +112,25 @@ def clean(named: tuple[str, ...], listed: Path | None, *, json_output: bool) -> 
     Use this command when that was not possible, for example because the host restarted.
     """
     task = partial(clean_hosts, patience=CLEAN_SECONDS)
-    return _show(find_hosts(named, listed), task, json_output=json_output)
+    return _show(_visit(find_hosts(named, listed), task), json_output=json_output)
+
+
+def _visit(
+    wanted: Sequence[NamedHost], task: Callable[[Sequence[Host]], Mapping[str, Report]]
+) -> Mapping[str, Report]:
+    if not wanted:
+        raise UsageError("Name the hosts with --host or --hosts.")
+    return visit(wanted, task)
 
 
 def _show(
-    wanted: Sequence[NamedHost],
-    task: Callable[[Sequence[Host]], Mapping[str, Report]],
-    *,
-    json_output: bool,
+    reports: Mapping[str, Report], remarks: Sequence[str] = (), refusal: str = "", *, json_output: bool
 ) -> int:
-    """Run a task on all hosts, print each host's report, and return the exit code."""
-    if not wanted:
-        raise UsageError("Name the hosts with --host or --hosts.")
-    reports = visit(wanted, task)
-    emit(json.dumps(hosts_document(reports)) if json_output else render_hosts(reports))
+    """Print each host's report and what a run would say, and return the exit code for the hosts."""
+    if json_output:
+        emit(json.dumps({**hosts_document(reports), "remarks": remarks, "refusal": refusal or None}))
+    else:
+        refused = f"A run would be refused: {refusal}".splitlines() if refusal else ()
+        emit("\n".join([render_hosts(reports), *map(printable, (*remarks, *refused))]))
     failures = {name: report.failure for name, report in reports.items() if report.failure is not None}
     return refuse(failures).exit_code if failures else VALID

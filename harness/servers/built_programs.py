@@ -3,7 +3,8 @@
 A script can start any program, by a bare name or an absolute path, and we don't know what a build makes. So
 a file that a node executed is *another program* if
 
-- it lies in the project, and this machine has other contents at that path; or, if the adapter builds,
+- it lies in the project, and this machine has other contents at that path;
+- it is a remote host's own version of a library of the project; or, if the adapter builds,
 - the project has another binary or archive of its name. A copy that was installed here after the build
   counts as the same, since an installation may strip it; or
 - it is on a remote host, and this machine has no equal at its path or on the PATH. That doesn't apply to
@@ -21,7 +22,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..agent.servers.builds import is_binary
-from ..agent.servers.executed import ARCHIVE_SUFFIXES, CODE_SUFFIXES
+from ..agent.servers.executed import ARCHIVE_SUFFIXES, CODE_SUFFIXES, library_name
 from ..agent.user_code import digest_of_file
 from ..backends.hosts.bundle import DISTRIBUTION, INTERPRETER, projects_of
 from ..plugins.build_commands import build_command_of
@@ -58,6 +59,12 @@ class BuiltPrograms:
                     continue
                 if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):
                     why = "differs from that file on this machine"
+                elif library_name(name) and not self._is_in_project(path):
+                    if ours := self._replaced_library(path, digest, self._launches[program.node]):
+                        return (
+                            f"{program.node} loaded its host's own {path} in place of {ours}. Name "
+                            f"{ours.parent} in LD_LIBRARY_PATH, in the adapter's `environment`."
+                        )
                 elif program in asked and not INTERPRETER.fullmatch(path.name):
                     why = self._why_not_built(path, digest, self._launches[program.node])
                 if why:
@@ -79,6 +86,19 @@ class BuiltPrograms:
             "List your program in the adapter's `ship`, and let scripts start it by its name. If the "
             "hosts are meant to have their own, list it in `packages`, or name it with --program."
         )
+
+    def _replaced_library(self, path: Path, digest: str, launch: Launch) -> Path | None:
+        """Return the project's library of which a node has loaded another version."""
+        if launch["build"] or "upgraded" in launch or str(path) in launch["packages"]:
+            return None
+        namesakes = [
+            file
+            for name, files in self._programs_of_project.items()
+            if library_name(name) == library_name(path.name)
+            for file in files
+        ]
+        is_current = digest in map(self._digest, (path, *namesakes))
+        return None if is_current else max(namesakes, key=_changed_at, default=None)
 
     def _has_to_run_the_build(self, program: ServerProgram) -> bool:
         return bool(self._build) and program.stage != "new" and not self._launches[program.node]["build"]
@@ -138,8 +158,10 @@ class BuiltPrograms:
                     continue
                 inner[:] = [name for name in inner if name not in (".git", "node_modules")]
                 for file in (Path(folder, name) for name in names):
-                    if file.suffix in CODE_SUFFIXES or (
-                        os.access(file, os.X_OK) and file.is_file() and is_binary(str(file))
+                    if (
+                        file.suffix in CODE_SUFFIXES
+                        or library_name(file.name)
+                        or (os.access(file, os.X_OK) and file.is_file() and is_binary(str(file)))
                     ):
                         found.setdefault(file.name, []).append(file)
         return found

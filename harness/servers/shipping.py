@@ -24,6 +24,7 @@ from ..agent.servers.builds import is_binary, named_program, search_path
 from ..backends.hosts.bundle import COMMON_FOLDER, DISTRIBUTION, ON_HOST, Bundle
 from ..backends.hosts.packages import Requirement, package_names
 from ..backends.hosts.supplies import Supplies
+from ..plugins.local_files import texts_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -40,6 +41,18 @@ def supplies_of_servers(system: type, launches: Mapping[str, Launch]) -> Supplie
         supplies.requirements[node] = [
             needed for build in builds for needed in _requirements(build, supplies.bundle)
         ]
+        programs = (name for needed in supplies.requirements[node] for name in needed.programs)
+        supplies.bundle.of_hosts.update(name for name in programs if name.startswith("/"))
+    texts = (
+        text
+        for launch in supplies.launches.values()
+        for text in (*texts_of(launch), *launch["build"].values())
+    )
+    if supplies.bundle.listed and not any(ON_HOST in str(text) for text in texts):
+        supplies.remarks.append(
+            "No command or variable names what `ship` lists, so the nodes may have used a copy that is "
+            "installed on their hosts. Name its folder in the adapter's `environment`, as in PYTHONPATH."
+        )
     return supplies
 
 

@@ -93,7 +93,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     left_behind: tuple[str, ...] = ()
     """What could not be undone on a running system, in sentences."""
     inspection: tuple[str, ...] = ()
-    """What was accepted on a running system, or could not be checked, in sentences."""
+    """What was accepted on a running system or on remote hosts, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()
     mishaps: Mishaps | None = None
     """What the simulated network did by itself."""

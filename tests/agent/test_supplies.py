@@ -103,4 +103,4 @@ def test_a_program_that_does_not_fit_is_explained(tmp_path):
 
 def test_the_path_of_a_bundle_is_one_word_whatever_its_host_is_called(tmp_path):
     (run := tmp_path / "folder/run-db1:22").mkdir(parents=True)
-    assert HostBundle(run, lambda: None, for_another_user=False).place.parent == tmp_path
+    assert HostBundle(run, lambda: None, for_another_user=False).place.parent == run.parent

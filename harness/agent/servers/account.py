@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from pathlib import Path
 
 from .. import namespaces
@@ -58,10 +59,21 @@ class Account:
             os.setgid(group)
             os.setuid(user)
 
+    @property
+    def is_another_user(self) -> bool:
+        """Whether the agent's private files are closed to it."""
+        return self._ids is not None and not self._mapped
+
+    def may_enter(self, folder: Path) -> bool:
+        """Return whether the user can pass through a folder that the agent can."""
+        if not self.is_another_user:
+            return True
+        return subprocess.call(["/bin/sh", "-c", 'test -x "$0"', folder], preexec_fn=self.become) == 0  # noqa: S603  it only asks
+
     def give(self, path: Path) -> None:
         """Make a file or folder the user's."""
         if self._ids is not None and not self._mapped:
-            os.chown(path, *self._ids)
+            os.chown(path, *self._ids, follow_symlinks=False)
 
     def make_folder(self, path: Path) -> None:
         """Make a folder of the user's, with its parents."""

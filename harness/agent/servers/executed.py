@@ -1,7 +1,8 @@
 """Finds out which files the processes of a server execute, whatever script has started them.
 
 They are each process's binary, the scripts and archives among its arguments, and the libraries that it has
-loaded from the user's own folders. Modules that an interpreter imports are not seen, nor is a process that
+loaded from the user's own folders or under the name of one of the user's.
+Modules that an interpreter imports are not seen, nor is a process that
 has ended before the look.
 """
 
@@ -9,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import stat
 from contextlib import suppress
 from pathlib import Path
@@ -22,10 +24,17 @@ CODE_SUFFIXES = (*ARCHIVE_SUFFIXES, ".py", ".js", ".mjs", ".rb", ".pl", ".php", 
 TCP_LISTEN = "0A"
 
 
+def library_name(path: str) -> str:
+    """Return `libz` for `/lib/libz.so.1.3`, and "" for a file that is no shared library."""
+    found = re.search(r"([^/]+)\.so(\.\d+)*$", path)
+    return found[1] if found else ""
+
+
 class Executed:
     """Looks at the processes of one node. The files in `node_folder` are made for it, and don't count."""
 
-    def __init__(self, node_folder: Path, user_folders: Sequence[str]) -> None:
+    def __init__(self, node_folder: Path, user_folders: Sequence[str], libraries: Sequence[str] = ()) -> None:
+        self._libraries = libraries
         self._node_folder = node_folder
         self._user_folders = tuple(f"{folder}/" for folder in user_folders)
         self._digests: dict[tuple[int, ...], str] = {}
@@ -69,7 +78,9 @@ class Executed:
         yield str((process / "exe").readlink()).removesuffix(" (deleted)"), process / "exe"
         for line in (process / "maps").read_bytes().splitlines() if self._user_folders else ():
             _, rights, *_, path = os.fsdecode(line).split(maxsplit=5)
-            if "x" in rights and path.startswith(self._user_folders):
+            if "x" in rights and (
+                path.startswith(self._user_folders) or library_name(path) in self._libraries
+            ):
                 yield path, Path(path)
 
     def _counts(self, file: Path) -> bool:

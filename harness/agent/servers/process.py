@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .. import process_tree
+from ..bootstrap import let_others_pass
 from ..disk.damage import files_under
 from ..disk.struck_folders import STRUCK, StruckFolders
 from ..json_pipe import JsonPipe
@@ -59,12 +60,15 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
         builds = configure_builds(launch, site.folder)
         for build in builds:  # now, or an upgrade to a program for another machine would count as a crash
             program = Path(build["program"]["path"])
-            if site.bundle and program.is_relative_to(site.bundle):
+            if site.origin_of(str(program)):
                 _check_fit(program, build)
         account = Account(builds[0]["user"], keeps_owner=builds[0]["keeps_owner"])
+        if account.is_another_user and folder.parents[1] == site.folder.parent:
+            _open_to(account, site.folder.parent)
         folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
         (site.folder / OUTSIDE).symlink_to(folder.parent)
-        folder.parent.chmod(0o700 if all("container" in build for build in builds) else 0o711)
+        is_private = all("container" in build for build in builds) or not launch["user"]
+        folder.parent.chmod(0o700 if is_private else 0o711)
         account.make_folder(folder)
         account.make_folder(Path(launch["home"]))
     except OSError as error:
@@ -79,6 +83,12 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
         account.give(path)
     configs = [{**build, **links.config(name)} for build in builds]
     return links, {name: ServerProcess(site, launch, devices, configs)}
+
+
+def _open_to(account: Account, folder: Path) -> None:
+    let_others_pass(folder)
+    if not account.may_enter(folder):
+        raise OSError(f"The server's user can't enter {folder}. Choose a new folder with folder=PATH.")
 
 
 def _check_fit(program: Path, build: Mapping[str, Any]) -> None:
@@ -102,7 +112,7 @@ class ServerProcess(NodeProcess):
         self._builds = builds
         self._build = self._started_build = 0
         self._versions: dict[int, str] = {}
-        self._executed = Executed(Path(launch["folder"]).parent, site.projects)
+        self._executed = Executed(Path(launch["folder"]).parent, site.projects, site.libraries)
         self._listeners: dict[int, str] = {}
         """By build, the digest of the binary that listens. The kernel is slow to list its sockets."""
         self._terminated: Callable[[str], None] | None = None
@@ -213,10 +223,9 @@ class ServerProcess(NodeProcess):
             if self.launch["port"] and not self._listeners.get(self._started_build):
                 self._listeners[self._started_build] = self._executed.listener_of(pids, self.launch["port"])
             report["digest"] = self._listeners.get(self._started_build, "")
-            of_host = {
-                path: files.pop(path) for path in tuple(files) if not (bundle and path.startswith(bundle))
-            }
-            uploaded = {path.removeprefix(bundle): digest for path, digest in files.items()}
+            origins = {path: self._site.origin_of(path) for path in files}
+            of_host = {path: files[path] for path, origin in origins.items() if not origin}
+            uploaded = {origin: files[path] for path, origin in origins.items() if origin}
             report |= {"executed": uploaded | of_host, "uploaded": sorted(uploaded.keys() - of_host.keys())}
         self._site.tell({"program": report})
 
@@ -233,8 +242,14 @@ class ServerProcess(NodeProcess):
             misfit(file, self._config["environment"]) for file in itertools.islice(named, MAX_PROGRAMS_TRIED)
         )
         usual = (
-            'If the server misses a file of yours, have the adapter upload that, as with `ship = ["bin"]`.'
+            "If the server misses a file, a module or an environment of yours, that was not uploaded: list "
+            'it in the adapter, as with `ship = ["bin"]`.'
         )
+        if self._site.projects and not self._site.mounted:
+            usual += (
+                " Uploads have another path on this host, so name their folders in the adapter's "
+                "`environment`, as in PYTHONPATH or LD_LIBRARY_PATH."
+            )
         return f"\n{next(filter(None, reasons), usual)}"
 
     def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:

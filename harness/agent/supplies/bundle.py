@@ -23,8 +23,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..bootstrap import CACHE, MIN_FREE_BYTES
+from ..bootstrap import CACHE, MIN_FREE_BYTES, let_others_pass
 from ..leftovers import BUNDLE
+from ..user_code import digest_of_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -51,22 +52,35 @@ class HostBundle:
     def __init__(self, run: Path, show_life: Callable[[], None], *, for_another_user: bool) -> None:
         self._cache, self._incoming, self._show_life = run.parent / CACHE, run / "incoming", show_life
         self._wanted: dict[str, list[BundledFile]] = defaultdict(list)
-        self.place = _new_folder(run, for_another_user=for_another_user and os.geteuid() == 0)
+        self._files: list[BundledFile] = []
+        self.is_for_another_user = for_another_user and os.geteuid() == 0
+        if self.is_for_another_user:
+            let_others_pass(run.parent)
+        self.place = _new_folder(run, for_another_user=self.is_for_another_user)
         (run / BUNDLE).symlink_to(self.place)
 
     def lay_out(
-        self, files: Sequence[BundledFile], folders: Sequence[str], copies: Sequence[BundledFile]
+        self,
+        files: Sequence[BundledFile],
+        folders: Sequence[str],
+        copies: Sequence[BundledFile],
+        links: Sequence[tuple[str, str]] = (),
     ) -> list[str]:
         """Fill the bundle as far as the cache can, and return the digests of the other files.
 
         Each of the `copies` is taken from the same path on this host if it is equal, and else left out.
+        `links` has the path and the target of each symbolic link. No other path leads through one.
         """
         self._cache.mkdir(0o700, exist_ok=True)
         for folder in folders:
             Path(f"{self.place}{folder}").mkdir(parents=True, exist_ok=True)
         for file in map(BundledFile._make, copies):
             self._copy(Path(file.path), file)
-        for file in map(BundledFile._make, files):
+        for path, target in links:
+            Path(f"{self.place}{path}").parent.mkdir(parents=True, exist_ok=True)
+            Path(f"{self.place}{path}").symlink_to(target)
+        self._files = list(map(BundledFile._make, files))
+        for file in self._files:
             with suppress(FileNotFoundError):
                 os.utime(self._cache / file.digest)
             if not self._copy(self._cache / file.digest, file):
@@ -84,6 +98,16 @@ class HostBundle:
             if not self._copy(self._incoming, file):
                 raise OSError(f"{file.path} changed while it was uploaded")
         self._incoming.replace(self._cache / digest)
+
+    def differing_in(self, folder: str) -> list[str]:
+        """Return the uploaded files of a folder of which this host has another version at the same path."""
+        differing = []
+        for file in (file for file in self._files if file.path.startswith(f"{folder}/")):
+            self._show_life()
+            with suppress(OSError):
+                if Path(file.path).is_file() and digest_of_file(Path(file.path)) != file.digest:
+                    differing.append(file.path)
+        return differing
 
     def _copy(self, source: Path, file: BundledFile) -> bool:
         """Put a file into the bundle, and return True, if `source` has its contents."""
@@ -126,7 +150,7 @@ def _trim(cache: Path, allowed_bytes: int) -> None:
 
 def _new_folder(run: Path, *, for_another_user: bool) -> Path:
     """Make a private folder in the first place that allows programs."""
-    places = [run, run.parents[1], *(Path(os.path.expanduser(name)) for name in SPARE_FOLDERS)]  # noqa: PTH111  unlike Path's, it never raises
+    places = [run, run.parent, *(Path(os.path.expanduser(name)) for name in SPARE_FOLDERS)]  # noqa: PTH111  unlike Path's, it never raises
     # A blank or a colon would split the path in LD_PRELOAD, the PATH, or a script's command.
     for place in (place for place in map(Path.resolve, places) if re.fullmatch(r"[\w/.@+-]+", str(place))):
         with suppress(OSError):

@@ -23,24 +23,34 @@ from ..bootstrap import PYTHON
 from ..servers.builds import SBIN, search_path
 from .bundle import HostBundle
 from .packages import install_packages, package_manager
+from .project_mounts import mount_projects
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
+    from contextlib import ExitStack
 
 SIGN_OF_LIFE_SECONDS = 1.0
 MAX_LISTED_FILES = 20_000
 
 
 class Depot:
-    """The supplies of the run in the folder `run`. `tell` writes to the controller, and `renew` buys time."""
+    """The supplies of the run in the folder `run`. `tell` writes to the controller, and `renew` buys time.
+
+    The caller closes `mounts` before it cleans up.
+    """
 
     _bundle: HostBundle
 
     def __init__(
-        self, run: Path, tell: Callable[[dict[str, Any]], None], renew: Callable[[], object]
+        self,
+        run: Path,
+        tell: Callable[[dict[str, Any]], None],
+        renew: Callable[[], object],
+        mounts: ExitStack,
     ) -> None:
         self._run, self._tell, self._renew = run, tell, renew
         self._last_sign = 0.0
+        self._mounts = mounts
 
     def answer(self, order: Mapping[str, Any]) -> dict[str, Any]:
         """Carry out an order, and return its answer."""
@@ -96,6 +106,18 @@ class Depot:
         for digest, data in pieces:
             self._bundle.receive(digest, data)
         return {}
+
+    def mount(self, projects: Sequence[str], mountable: Sequence[str]) -> dict[str, Any]:
+        """Show the bundle at the paths of the `mountable` projects, and say for which that worked.
+
+        Of each other project that this host has a copy of, list the files that differ from the uploaded ones.
+        """
+        bundle = self._bundle
+        mounted = mount_projects(
+            self._run, bundle.place, mountable, self._mounts, for_another_user=bundle.is_for_another_user
+        )
+        copied = [name for name in projects if name not in mounted and glob.glob("*", root_dir=name)]  # noqa: PTH207  it never raises
+        return {"mounted": mounted, "copies": {name: bundle.differing_in(name) for name in copied}}
 
 
 def _sizes_under(folders: Sequence[str]) -> Iterator[tuple[str, int]]:

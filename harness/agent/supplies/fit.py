@@ -71,12 +71,14 @@ def misfit(program: Path, environment: Mapping[str, str]) -> str:
         return ""
     return (
         f"{program.name} doesn't fit this host's libraries: {fatal[0].partition(' (required by')[0]}. "
-        "Install that library there, or list it in `ship` and its folder in LD_LIBRARY_PATH. "
-        f"Or else {REBUILD}."
+        "If that library is yours, list it in `ship`, and its folder in LD_LIBRARY_PATH in the adapter's "
+        f"`environment`. If not, install it there, or {REBUILD}."
     )
 
 
 def _missing_interpreter(script: Path) -> str:
+    if os.path.islink(script) and not os.access(script, os.F_OK):  # noqa: PTH114  unlike Path's, it never raises
+        return f"{script.name} is a link to {script.readlink()}, which this host lacks. Install that there."
     with suppress(OSError, IndexError, ValueError), script.open("rb") as file:
         line = os.fsdecode(file.readline(256))
         if line.startswith("#!") and not os.access(interpreter := line[2:].split()[0], os.X_OK):

@@ -18,6 +18,7 @@ What is put on a host:
 
     portable_python.py      this machine's Python, if the host has none
     supplies.py, bundle.py  which of the user's files a run needs there
+    host_copies.py          where a host's nodes may see other files than those
     packages.py             what has to be installed
     supplier.py             looks at the hosts, installs and uploads
 

@@ -8,11 +8,17 @@ So is all that the system lists in `ship`. A path that doesn't exist here is the
 - A Python file goes with its package, and with the modules that it imports from its folder.
 - A folder goes whole, without hidden files, environments, caches and stored runs. But of a folder that holds
   the system's own file, only the programs and packages directly in it go, unless `ship` lists it.
-- A link becomes a copy.
+- A link within the project stays a link, and so does that of an environment to its interpreter. Any other
+  becomes a copy.
+- A compiled program goes with the libraries that it loads from the project.
+- A hidden file may hold secrets, so it goes only if it is named. The verdict names those that were left out.
 
-On a host the files lie in a new folder (`agent/supplies/bundle.py`), so one that was forgotten is missing,
-and never stale. Before 0.9.0, users copied their files to the same paths by hand. Without `ship`, such a copy
-is still used if it equals the file here.
+On a host the files lie in a new folder (`agent/supplies/bundle.py`). With root or sudo, the nodes see it at
+the project's own path, so a file that was forgotten is missing, and never stale. Otherwise, and for files
+outside the project, commands are rewritten, and `host_copies.py` says what may be stale.
+
+Before 0.9.0, users copied their files to the same paths by hand. Without `ship`, such a copy is still used if
+it equals the file here.
 """
 
 from __future__ import annotations
@@ -22,10 +28,13 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ...agent.servers.builds import is_binary
+from ...agent.servers.executed import library_name
 from ...errors import UsageError
 from ...plugins.allowed_code import CODE, run_with_copy
 from ...plugins.local_files import END_OF_PATH, MAX_PATH_CHARS, adapter_files, files_beside
@@ -33,7 +42,7 @@ from ...plugins.source_files import source_of
 from ...support.checkouts import checkout_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
 ON_HOST = "\0bundle\0"
 """Stands before a path in a launch, until the folder of its host's bundle is known."""
@@ -44,6 +53,11 @@ MAX_BUNDLE_FILES = 50_000
 
 NO_PART_OF_A_PROGRAM = ("pyvenv.cfg", "conda-meta", "CACHEDIR.TAG")
 """A folder with such an entry is an environment or a cache."""
+OF_TOOLS = re.compile(
+    r"\.(git.*|hg.*|svn|jj|idea|vscode|DS_Store|editorconfig|clang.*|keep|ninja_.*|splitbrain.*|.*(ignore|cache|\.swp))"
+)
+"""Hidden files that no server reads."""
+MAX_FILES_PER_COMMAND = 500
 DISTRIBUTION = re.compile(r"/(usr(?!/local|/src)|s?bin|lib\w*)(/|$)")
 """The paths that belong to a machine's package manager."""
 INSTALLATION = re.compile(r"/(usr|s?bin|lib\w*|etc|opt|nix|snap|var(?!/tmp)|run|proc|sys|dev)(/|$)")
@@ -77,6 +91,15 @@ class Bundle:
     """Those that have to exist, even if they are empty."""
     listed: list[Path] = field(default_factory=list)
     """What `ship` names."""
+    links: dict[Path, str] = field(default_factory=dict)
+    """The target of each link on the way to a file."""
+    environments: set[Path] = field(default_factory=set)
+    """The named paths in environments of the project, which are not uploaded."""
+    of_hosts: set[str] = field(default_factory=set)
+    """The named paths in the project that the hosts are meant to have themselves."""
+    _hidden: set[Path] = field(default_factory=set)
+    _stored: dict[Path, Path] = field(default_factory=dict)
+    _counted: set[Path] = field(default_factory=set)
     _walked: set[Path] = field(default_factory=set)
     _size: int = 0
 
@@ -95,11 +118,12 @@ class Bundle:
         self.folders.update(_normal(step.parent) for step in (path, *path.parents) if step.name == "..")
         plain = _normal(path)
         if not plain.is_dir():
-            self._take([plain, *files_beside([plain], [str(plain)])], plain)
+            for file in {plain, self.stored_at(plain)}:
+                self._take([file, *_visible_beside(file, file)], plain)
         elif plain not in self._walked:  # each node names it
             self._walked.add(plain)
             self.folders.add(plain)
-            self._take(files_under(plain), plain)
+            self._take(files_under(plain, self._hidden.add), plain)
         return f"{ON_HOST}{path}"
 
     def add_word(self, word: str) -> str:
@@ -108,9 +132,7 @@ class Bundle:
         if moved != word or not word.startswith("/") or not os.path.isfile(word):  # noqa: PTH113  unlike Path's, it never raises
             return moved
         file = Path(word)
-        is_installed = (
-            INSTALLATION.match(word) or INTERPRETER.fullmatch(file.name) or _is_in_environment(file)
-        )
+        is_installed = INSTALLATION.match(word) or INTERPRETER.fullmatch(file.name) or environment_of(file)
         return word if is_installed and file not in self.files else self.add(file)
 
     def add_text(self, text: str) -> str:
@@ -121,6 +143,9 @@ class Bundle:
 
         def mark(start: re.Match[str]) -> str:
             paths = _longest_paths(text[start.end() :][:MAX_PATH_CHARS], start[1])
+            if not paths:
+                rest = text[start.end() + len(start[1]) :][:MAX_PATH_CHARS]
+                self.of_hosts.add(start[1] + END_OF_PATH.split(rest, maxsplit=1)[0])
             added = [self._add_named(path) for path in paths]
             return start[0] + ON_HOST * any(added)
 
@@ -128,25 +153,85 @@ class Bundle:
 
     def _add_named(self, path: Path) -> bool:
         plain = _normal(path)
-        is_listed = any(map(plain.is_relative_to, self.listed))
-        if not (plain.is_file() or plain.is_dir()) or (_is_in_environment(plain) and not is_listed):
+        if not (plain.is_file() or plain.is_dir()):
+            return False
+        # An environment is left out of a listed folder around it.
+        if environment_of(plain) and not any(map(environment_of, filter(plain.is_relative_to, self.listed))):
+            self.environments.add(plain)
             return False
         if plain.is_dir() and any(file.is_relative_to(plain) for file in self.system_files):
             self.folders.update(file.parent for file in self.system_files)
-            self._take(files_beside([plain / "any"], [str(plain)]), plain)
+            self._take(_visible_beside(plain / "any", plain), plain)
         else:
             self.add(path)
         return True
 
     def _take(self, files: Iterable[Path], named: Path) -> None:
         for file in files:
-            self._size += 0 if file in self.files else file.stat().st_size
+            stored = self.stored_at(file)
+            self._size += 0 if stored in self._counted else file.stat().st_size
+            self._counted.add(stored)
             self.files.add(file)
-            if self._size > MAX_BUNDLE_BYTES or len(self.files) > MAX_BUNDLE_FILES:
+            if self._size > MAX_BUNDLE_BYTES or len(self._counted) > MAX_BUNDLE_FILES:
                 raise UsageError(
                     f"With {named}, more than {MAX_BUNDLE_BYTES // 10**9} GB or {MAX_BUNDLE_FILES:,} files "
                     "would be uploaded. Name only the files that the nodes need."
                 )
+
+    def stored_at(self, path: Path) -> Path:
+        """Return where the bundle has the contents of a path, and enter the links that lead there."""
+        if path not in self._stored:
+            stored = path if path == path.parent else self.stored_at(path.parent) / path.name
+            self._stored[path] = self._follow(stored) if stored.is_symlink() else stored
+        return self._stored[path]
+
+    def _follow(self, link: Path) -> Path:
+        target = link.resolve()
+        for root in filter(link.parent.is_relative_to, (*self.projects, *self.listed)):
+            if target.is_relative_to(root.resolve()):
+                stored = root / target.relative_to(root.resolve())
+                self.links[link] = os.path.relpath(stored, link.parent)
+                return stored
+        if environment_of(link) and INTERPRETER.fullmatch(target.name) and target.is_file():
+            self.links[link] = str(target)
+        return link
+
+    def regular_files(self) -> list[Path]:
+        """Return the files whose contents are uploaded."""
+        return sorted(set(map(self.stored_at, self.files)) - self.links.keys())
+
+    def add_libraries(self) -> list[Path]:
+        """Add the libraries that compiled files load from the project. Return all that no package has."""
+        binaries = [
+            file for file in self.regular_files() if is_binary(str(file)) and not environment_of(file)
+        ]
+        loaded = {path for path in self.listed if library_name(str(path))}
+        with suppress(OSError):  # without ldd, the host says which library is missing
+            for first in range(0, len(binaries), MAX_FILES_PER_COMMAND):
+                loaded.update(shared_libraries(binaries[first : first + MAX_FILES_PER_COMMAND]))
+        for library in loaded:
+            if any(map(library.is_relative_to, self.projects)):
+                self.add(library)
+        return sorted(library for library in loaded if not DISTRIBUTION.match(str(library)))
+
+    def used_projects(self) -> list[Path]:
+        """Return the projects in which something is named."""
+        named = (*self.files, *self.folders, *self.environments)
+        return [project for project in self.projects if any(path.is_relative_to(project) for path in named)]
+
+    def left_out(self) -> list[Path]:
+        """Return the hidden files that a server may read here, and won't find on a host."""
+        folders = {*self.used_projects(), *(file.parent for file in self.files)}
+        hidden = self._hidden | {file for folder in folders if os.access(file := folder / ".env", os.F_OK)}
+        taken = {path for file in self._counted | self.files for path in (file, *file.parents)}
+        return sorted(
+            (
+                path
+                for path in hidden - taken
+                if not (OF_TOOLS.fullmatch(path.name) or "node_modules" in path.parts or environment_of(path))
+            ),
+            key=lambda path: (not path.name.startswith(".env"), path),
+        )
 
     def by_home(self) -> dict[str, list[str]]:
         """Return the files by their project, or else by the folder in which their program is installed."""
@@ -159,13 +244,29 @@ class Bundle:
         return homes
 
 
-def placed(value: Any, place: str) -> Any:
-    """Return a launch, or a part of one, for a host whose bundle is at `place`."""
+def placed(value: Any, place: str, mounted: Sequence[str] = ()) -> Any:
+    """Return a launch, or a part of one, for a host whose bundle is at `place`.
+
+    The paths in the `mounted` projects stay as the user wrote them.
+    """
     if isinstance(value, dict):
-        return {name: placed(part, place) for name, part in value.items()}
+        return {placed(name, place, mounted): placed(part, place, mounted) for name, part in value.items()}
     if isinstance(value, list | tuple):
-        return [placed(part, place) for part in value]
-    return value.replace(ON_HOST, place) if isinstance(value, str) else value
+        return [placed(part, place, mounted) for part in value]
+    if not isinstance(value, str):
+        return value
+    for project in mounted:
+        value = re.sub(rf"{ON_HOST}(?={re.escape(project)}(/|{END_OF_PATH.pattern}))", "", value)
+    return value.replace(ON_HOST, place)
+
+
+def _visible_beside(file: Path, named: Path) -> list[Path]:
+    """Return what goes with a named path in the folder of a file, without hidden files."""
+    return [
+        found
+        for found in files_beside([file], [str(named)])
+        if not any(part.startswith(".") and part not in named.parts for part in found.parts)
+    ]
 
 
 def _listed_in_ship(system: type) -> Iterator[Path]:
@@ -199,25 +300,32 @@ def _normal(path: Path) -> Path:
     return Path(os.path.normpath(path))
 
 
-def _is_in_environment(path: Path) -> bool:
-    """Return whether a path is part of an installation of Python, which works only where it was made."""
-    is_of_our_python = sys.base_prefix not in ("/usr", "/usr/local") and path.is_relative_to(sys.base_prefix)
-    return is_of_our_python or any(
-        os.access(folder / "pyvenv.cfg", os.F_OK) for folder in (path, *path.parents)
+def environment_of(path: Path) -> Path | None:
+    """Return the installation of Python that a path is part of, which works only where it was made."""
+    if sys.base_prefix not in ("/usr", "/usr/local") and path.is_relative_to(sys.base_prefix):
+        return Path(sys.base_prefix)
+    return next(
+        (folder for folder in (path, *path.parents) if os.access(folder / "pyvenv.cfg", os.F_OK)), None
     )
 
 
-def files_under(folder: Path, parents: tuple[Path, ...] = ()) -> Iterator[Path]:
+def files_under(
+    folder: Path, note_hidden: Callable[[Path], None] = lambda _path: None, parents: tuple[Path, ...] = ()
+) -> Iterator[Path]:
     """Yield the files in a folder that may belong to a program."""
     if folder.resolve() in parents:  # a cycle of links
         return
     for entry in sorted(folder.glob("*")):
-        if entry.name.startswith(".") or entry.name == "__pycache__" or not os.access(entry, os.R_OK):
+        if entry.name == "__pycache__" or not os.access(entry, os.R_OK):
             continue
-        if entry.is_file():
+        # Package managers keep the modules themselves in folders such as node_modules/.pnpm.
+        has_modules = folder.name == "node_modules" and entry.is_dir() and not OF_TOOLS.fullmatch(entry.name)
+        if entry.name.startswith(".") and not has_modules:
+            note_hidden(entry)
+        elif entry.is_file():
             yield entry
         elif entry.is_dir() and _may_belong_to_a_program(entry):
-            yield from files_under(entry, (*parents, folder.resolve()))
+            yield from files_under(entry, note_hidden, (*parents, folder.resolve()))
 
 
 def _may_belong_to_a_program(folder: Path) -> bool:

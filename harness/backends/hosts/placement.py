@@ -82,6 +82,8 @@ class Hosts(Placement):
         """Return a node's address, and a new folder on its host: short, for the sake of Unix sockets."""
         host = self._hosts[self.homes[node]]
         folder = (host.folder or "/var/tmp/splitbrain").rstrip("/")  # noqa: S108  the agent makes it, or refuses
+        if host.is_remote and host.folder:
+            folder += "/splitbrain"
         return host.address, f"{folder}-server-{secrets.token_hex(5)}"
 
     # Opening and closing
@@ -92,6 +94,7 @@ class Hosts(Placement):
             from .supplier import Supplier
 
             self._supplier = Supplier(self.supplies, self.homes, cluster.needs)
+        has_project = self.supplies is not None and bool(self.supplies.bundle.used_projects())
         self._logins = Logins(
             list(self._hosts.values()),
             run=self._run,
@@ -104,7 +107,7 @@ class Hosts(Placement):
             patience=self._patience,
             heard=self._heard,
             ended=self._ended,
-            wants_sudo=not NEED_PRIVILEGES.isdisjoint(cluster.needs),
+            wants_sudo=has_project or not NEED_PRIVILEGES.isdisjoint(cluster.needs),
         )
         while self._logins.advance():
             cluster.turn(0.1)
@@ -128,6 +131,7 @@ class Hosts(Placement):
         if lacks:
             raise refuse_lacking(lacks)
         supplier.upload()
+        self.remarks = tuple(supplier.remarks())
         # An agent that is busy renews its own lease.
         self._lease_began = dict.fromkeys(self._lease_began, self.cluster.clock())
 

@@ -14,18 +14,21 @@ import os
 import platform
 import sys
 import zlib
+from collections import defaultdict
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...agent.clock import library
+from ...agent.servers.executed import library_name
 from ...agent.supplies.bundle import BundledFile
 from ...agent.user_code import digest_of_file
 from ...errors import UsageError
 from .bundle import DISTRIBUTION, ON_HOST, placed, shared_libraries
 from .cache import cached_file
 from .failures import HostFailure
+from .host_copies import MAX_NAMED_FILES, ProjectView, mountable, remarks_on_uploads, unusable_environment
 from .packages import COMPILER, Lack, Requirement, may_install, tools_for
 from .remote import announce
 
@@ -40,7 +43,6 @@ if TYPE_CHECKING:
 
 PIECE_BYTES = 1 << 18
 """A renewal of the lease waits behind a piece, so that has to be quick even on a slow link."""
-MAX_NAMED_FILES = 6
 MAX_COPIED_BYTES = 500_000_000
 """How much of what the user has copied to a host by hand is compared, and taken into its bundle."""
 ADVICE = {
@@ -65,12 +67,15 @@ class Supplier:
     ) -> None:
         self._supplies, self._homes, self._needs = supplies, homes, needs
         self._describe = cache(_describe)
-        self._files = [self._describe(file) for file in sorted(supplies.bundle.files)]
+        self._libraries = supplies.bundle.add_libraries()
+        self._folders = sorted(str(supplies.bundle.stored_at(folder)) for folder in supplies.bundle.folders)
+        self._files = [self._describe(file) for file in supplies.bundle.regular_files()]
         self._clock_files = _clock_files() if "clocks" in needs or tries_clocks else {}
         self._remotes: Mapping[str, Remote] = {}
         self._turn: Callable[[], None] = lambda: None
         self._seen: dict[str, Mapping[str, Any]] = {}
         self._places: dict[str, str] = {}
+        self._views: dict[str, ProjectView] = defaultdict(ProjectView)
 
     def look(self, remotes: Mapping[str, Remote], turn: Callable[[], None]) -> dict[str, Lack]:
         """Return what each host lacks, after any installation. `turn` waits for the agents' messages."""
@@ -91,14 +96,23 @@ class Supplier:
     def site(self, agent: str) -> dict[str, Any]:
         """Return the fields of an agent's `Site` that depend on its bundle."""
         clock_files = {name: f"{ON_HOST}{file}" for name, file in self._clock_files_for(agent).items()}
+        place, mounted = self._places.get(agent, ""), self._views[agent].mounted
+        launches = {launch["name"]: self._adapted(launch, agent) for launch in self._launches(agent)}
         site = {
             **self._supplies.site,
-            "launches": {launch["name"]: self._adapted(launch, agent) for launch in self._launches(agent)},
+            "launches": placed(launches, place, mounted),
+            "mounted": mounted,
+            "libraries": sorted({library_name(str(file)) for file in self._libraries} - {""}),
             "bundle": ON_HOST,
             "clock_files": clock_files,
             "projects": [str(folder) for folder in self._supplies.bundle.projects],
         }
-        return dict(placed(site, self._places.get(agent, "")))
+        return dict(placed(site, place))
+
+    def remarks(self) -> list[str]:
+        """Return what the verdict has to say about the uploads."""
+        views = {self._remotes[agent].host.machine: view for agent, view in self._views.items()}
+        return [*remarks_on_uploads(self._supplies.bundle, views), *self._supplies.remarks]
 
     def _talk(self, step: str, dialogues: dict[str, Dialogue]) -> None:
         """Carry on the dialogues until each has ended, or its host has failed."""
@@ -147,7 +161,7 @@ class Supplier:
             ]
         self._seen[agent] = yield {
             "look": {
-                "programs": [*programs, sys.executable],
+                "programs": [*programs, sys.executable, *bundle.of_hosts, *map(str, bundle.environments)],
                 "path": [folder for folder in path if ON_HOST not in folder],
                 "copies": {} if bundle.listed else bundle.by_home(),
             }
@@ -186,13 +200,15 @@ class Supplier:
         # A program from an environment such as conda's finds that environment's libraries by relative paths.
         libraries = shared_libraries(added) if added else []
         added += [file for file in libraries if not DISTRIBUTION.match(str(file))]
+        added = [file for file in added if bundle.links.keys().isdisjoint((file, *file.parents))]
         files = [*self._files, *map(self._describe, (*added, *self._clock_files_for(agent).values()))]
-        if not files and not bundle.folders:
+        if not (files or bundle.folders or bundle.environments):
             return
         answer = yield {
             "lay_out": {
                 "files": files,
-                "folders": sorted(map(str, bundle.folders)),
+                "folders": self._folders,
+                "links": [(str(link), target) for link, target in bundle.links.items()],
                 "copies": list(self._copies(agent)),
                 "for_another_user": any(launch.get("user") for launch in self._launches(agent)),
             }
@@ -203,6 +219,11 @@ class Supplier:
         for pieces in _batches(wanted):
             yield {"receive": {"pieces": pieces}}
         self._places[agent] = answer["place"]
+        missing, projects = self._seen[agent]["missing"], [*map(str, bundle.used_projects())]
+        if projects:
+            answer = yield {"mount": {"projects": projects, "mountable": mountable(bundle, missing)}}
+            self._views[agent] = ProjectView(**answer)
+        self._remotes[agent].failure = unusable_environment(bundle, self._views[agent], missing)
 
     def _copies(self, agent: str) -> Iterator[BundledFile]:
         """Yield the files beside the named ones of which a host may have an equal copy."""
@@ -213,6 +234,7 @@ class Supplier:
             is_beside = file not in bundle.files and any(map(file.is_relative_to, homes))
             if (
                 is_beside
+                and bundle.links.keys().isdisjoint((file, *file.parents))
                 and os.access(file, os.R_OK)
                 and file.is_file()
                 and file.stat().st_size == size <= room
@@ -238,7 +260,8 @@ class Supplier:
     def _adapted(self, launch: Launch, agent: str) -> Launch:
         """Return a launch that uses the substitutes, and the host's Python in place of one that it lacks."""
         substitutes, seen, adapted = self._substitutes(agent), self._seen[agent], launch.copy()
-        python = {sys.executable: seen["python"]} if sys.executable in seen["missing"] else {}
+        lacks_ours = sys.executable in seen["missing"] or self._views[agent].hides(Path(sys.executable))
+        python = {sys.executable: seen["python"]} if lacks_ours else {}
 
         def command(words: Sequence[str]) -> list[str]:
             return [python.get(word, word) for word in words]
@@ -259,6 +282,8 @@ class Supplier:
 
 def _install(host: str, lack: Lack) -> Dialogue:
     announce(host, f"installing {' '.join(lack.packages)}")
+    for caveat in lack.caveats:
+        announce(host, caveat)
     yield {"install": {"packages": lack.packages}}
 
 

@@ -41,6 +41,7 @@ class Supplies:
     site: dict[str, Any] = field(default_factory=dict)
     requirements: dict[str, list[Requirement]] = field(default_factory=dict)
     """By node, what has to be installed on its host."""
+    remarks: list[str] = field(default_factory=list)
 
 
 def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mapping[str, Launch]) -> Supplies:

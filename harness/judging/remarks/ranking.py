@@ -29,6 +29,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: remarks_on_elections(run.resolved.system, members, notes, violations),
         lambda: draft.warnings,
         # Why the test may not be the one that the user meant.
+        lambda: () if run.spec.endpoints else outcome.inspection,  # else they are among the warnings
         lambda: judgement.facts.errors,
         lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
         lambda: draft.remarks,

@@ -18,7 +18,7 @@ from splitbrain.backends.process_cluster import ProcessCluster, stepped
 from splitbrain.errors import UsageError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
-from tests.backends.hosts.machines import EmulatedMachines, Machines, debian_kernel
+from tests.backends.hosts.machines import EmulatedMachines, EquippedMachines, Machines, debian_kernel
 from tests.backends.hosts.sshd_hosts import Servers
 from tests.backends.hosts.whole_runs import Runs
 
@@ -137,6 +137,14 @@ def machines(tmp_path_factory, require):
     """Three bare hosts behind ssh, with their own files, users and sudo."""
     require("sshd", "ip", "sudo", "nft", "iptables")
     with servers_in(tmp_path_factory.mktemp("machines"), 3, Machines) as made:
+        yield made
+
+
+@pytest.fixture
+def equipped_machine(tmp_path_factory, require):
+    """One such host, with the programs that are installed here."""
+    require("sshd", "ip", "sudo")
+    with servers_in(tmp_path_factory.mktemp("equipped"), 1, EquippedMachines) as made:
         yield made
 
 

@@ -30,7 +30,7 @@ wait
 """
 
 ENTER_ROOT = """
-mount --bind "$0" "$0"
+mount --rbind "$0" "$0"
 cd "$0"
 mount -t proc proc proc
 pivot_root . mnt
@@ -44,12 +44,17 @@ class Machines(Servers):
 
     def boot(self, name: str) -> None:
         root = self.install(name)
+        mounts = self.furnish(root)
+        clock = ["--time", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
+        apart = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--kill-child", *clock]
+        self.serve(name, [*apart, "sh", "-ec", mounts + ENTER_ROOT, str(root)])
+
+    def furnish(self, root: Path) -> str:
+        """Give a host its programs, and return the commands that mount any others."""
         if not (usr := self.folder / "usr").exists():
             make_usr(usr)
         shutil.copytree(usr, root / "usr", copy_function=os.link, dirs_exist_ok=True)
-        clock = ["--time", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
-        apart = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--kill-child", *clock]
-        self.serve(name, [*apart, "sh", "-ec", ENTER_ROOT, str(root)])
+        return ""
 
     def install(self, name: str) -> Path:
         """Make the root folder of a host."""
@@ -97,6 +102,15 @@ class Machines(Servers):
             copy = self.folder / name / (to or file).relative_to("/")
             copy.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, copy)
+
+
+class EquippedMachines(Machines):
+    """Hosts with the controller's /usr, and so with its interpreters."""
+
+    def furnish(self, root: Path) -> str:
+        for settings in Path("/etc").glob("java*"):
+            shutil.copytree(settings, root / "etc" / settings.name, symlinks=True)
+        return 'mount --bind -o ro /usr "$0/usr"'
 
 
 MODULES = (

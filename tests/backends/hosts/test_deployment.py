@@ -100,7 +100,7 @@ def test_an_upgrade_runs_the_version_that_is_here(machines, runs, tmp_path):
 @pytest.mark.parametrize("manager", ["apt-get", "dnf"])
 def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manager):
     """The hosts have no way to a repository, so a script stands for the package manager."""
-    wrapped(tmp_path, "shelf", 'packages = { "/installed" = "engine" }')
+    wrapped(tmp_path, "shelf", 'ship = ["bin"]\npackages = { "/installed" = "engine" }')
     write_script(tmp_path / "manager", 'policy-rc.d; echo "$* $?" >/installed')
     machines.copy(tmp_path / "manager", Path(f"/usr/bin/{manager}"))
     write_script(tmp_path / "policy", "exit 0")

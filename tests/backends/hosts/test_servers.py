@@ -52,7 +52,7 @@ def test_a_partition_with_clients_hits_the_servers_and_spares_the_login(servers,
     assert min(lifted["server_packets"], lifted["client_packets"]) > 0
     assert "toy server listens" in (run / "nodes/n2/node.log").read_text()
     assert "splitbrain" not in rules(servers)
-    assert not list(start.folder.glob("*-server-*"))
+    assert not list(start.folder.glob("*/*-server-*"))
 
 
 def test_no_rule_and_no_file_is_left_after_sigkill(servers, start, tmp_path, wait_until):
@@ -61,10 +61,10 @@ def test_no_rule_and_no_file_is_left_after_sigkill(servers, start, tmp_path, wai
             journal = tmp_path / "store/pair/latest/faults.jsonl"
             wait_until(lambda: journal.exists() and journal.read_text().count('"phase":"on"') == 2)
             assert "NFQUEUE" in rules(servers)
-            assert len(list(start.folder.glob("*-server-*"))) == 2
+            assert len(list(start.folder.glob("*/*-server-*"))) == 2
         finally:
             controller.kill()
-    wait_until(lambda: not list(start.folder.glob("*-server-*")), 30)
+    wait_until(lambda: not list(start.folder.glob("*/*-server-*")), 30)
     assert "splitbrain" not in rules(servers)
 
 

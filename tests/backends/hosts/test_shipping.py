@@ -9,7 +9,7 @@ import pytest
 
 from splitbrain.agent.user_code import digest_of_file
 from splitbrain.backends.events import ServerProgram
-from splitbrain.backends.hosts.bundle import Bundle, placed
+from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
 from splitbrain.backends.hosts.supplies import MAX_UPLOAD_BYTES, supplies_of_nodes
 from splitbrain.campaign.plan import read_plan
@@ -95,6 +95,31 @@ def test_what_a_command_names_is_uploaded_and_nothing_else(project, text, files)
     assert names_in(bundle, project) == files
 
 
+def test_links_within_the_project_stay_links_and_others_become_copies(project, tmp_path):
+    (project / "conf/current").symlink_to(project / "next")
+    (tmp_path / "outside").touch()
+    (project / "conf/outside").symlink_to(tmp_path / "outside")
+    bundle = Bundle([project])
+    bundle.add(project / "conf")
+    assert bundle.regular_files() == [
+        project / name for name in ("conf/a b.ini", "conf/outside", "next/bin/db")
+    ]
+    assert bundle.links == {project / "conf/current": "../next"}
+
+
+def test_a_hidden_file_goes_only_if_it_is_named_and_is_told_otherwise(project):
+    for name in (".env", "conf/.token", "conf/.named", "conf/.gitignore"):
+        (project / name).touch(0o755)
+    bundle = Bundle([project], [project / "tests/adapter.py"])
+    bundle.add_text(f"cd '{project}'; cat '{project}/conf' '{project}/conf/.named'")
+    assert names_in(bundle, project) == {"run.sh", "conf/a b.ini", "conf/.named"}
+    assert bundle.left_out() == [project / ".env", project / "conf/.token"]
+
+
+def test_only_paths_outside_a_mounted_project_are_rewritten():
+    assert placed(f"{ON_HOST}/db/a:{ON_HOST}/db-2/b", "/there", ["/db"]) == "/db/a:/there/db-2/b"
+
+
 def adapter(project, start, attributes="", settings=None):
     """Return an adapter that builds, and the launches of its one node."""
     file = project / "tests/adapter.py"
@@ -152,6 +177,7 @@ def test_one_message_has_all_hosts_and_the_command_of_each():
     assert "h1, h2 lack etcd, nft. Add --install" in first
     assert "sudo apt-get install etcd-server nftables`" in first
     assert "`dnf install etcd nftables`" in second
+    assert ("not verified" in first, "not verified" in second) == (False, True)
     assert "cut" in refuse_lacking({"h1": debian._replace(requirements=[FIREWALL])}).lacks
 
 

@@ -1,0 +1,87 @@
+"""Says where a host's nodes may see other files than those on the controller.
+
+What is known to differ refuses the run. What only may differ is named in the verdict.
+"""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from .bundle import COMMON_FOLDER, environment_of
+from .failures import HostFailure
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from .bundle import Bundle
+
+MAX_NAMED_FILES = 6
+
+
+class ProjectView(NamedTuple):
+    """What the nodes of one agent see at the paths of the projects."""
+
+    mounted: Sequence[str] = ()
+    """The projects at which they see the uploaded files."""
+    copies: Mapping[str, Sequence[str]] = {}
+    """Those at which they see the host's own copy, each with the files that differ from the uploaded ones."""
+
+    def hides(self, path: Path) -> bool:
+        return any(map(path.is_relative_to, self.mounted))
+
+
+def mountable(bundle: Bundle, missing: Collection[str]) -> list[str]:
+    """Return the projects whose paths hold nothing that the nodes need from a host, which lacks `missing`."""
+    needed = [Path(name) for name in bundle.of_hosts if name not in missing]
+    return [
+        str(project)
+        for project in bundle.used_projects()
+        if not COMMON_FOLDER.fullmatch(str(project))
+        and not any(path.is_relative_to(project) for path in needed)
+    ]
+
+
+def unusable_environment(bundle: Bundle, view: ProjectView, missing: Collection[str]) -> HostFailure | None:
+    """Return a failure if a command names an environment that the host lacks, or that may import old code."""
+    for path in sorted(bundle.environments):
+        environment = shown([environment_of(path) or path])
+        advice = f"List {environment} and your own packages in the adapter's `ship`."
+        if view.hides(path) or str(path) in missing:
+            if str(path) != sys.executable:  # the host's Python stands in for that
+                why = f"{shown([path])} is part of a virtual environment, which was not uploaded"
+                return HostFailure(
+                    "upload", why, f"{advice} To use the host's own, list {path} in `packages`."
+                )
+        elif old := [Path(file) for files in view.copies.values() for file in files]:
+            why = f"the host's own {environment} may import the host's other version of {shown(old)}"
+            return HostFailure("upload", why, "Bring the host's copy of the project up to date.")
+    return None
+
+
+def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iterator[str]:
+    """Yield a sentence for the files that were left out, and for each copy that a host has of a project."""
+    if hidden := bundle.left_out():
+        yield (
+            f"Hidden files may hold secrets, so the nodes ran without {shown(hidden)}. List in `ship` what "
+            "your program reads."
+        )
+    for project in map(str, bundle.projects):
+        hosts = {host: view.copies[project] for host, view in views.items() if project in view.copies}
+        old = sorted({Path(file) for files in hosts.values() for file in files})
+        if old or (hosts and not COMMON_FOLDER.fullmatch(project)):
+            differing = f", with another version of {shown(old)}" if old else ""
+            yield (
+                f"On {', '.join(hosts)}, the nodes could see the host's own copy of {project}{differing}. "
+                "If your program has that path built in, it may have used stale files. Remove the copy to "
+                "be sure."
+            )
+
+
+def shown(paths: Sequence[Path]) -> str:
+    """Return the first of some paths, relative to the current folder if they lie in it."""
+    here = Path.cwd()
+    names = [str(path.relative_to(here) if path.is_relative_to(here) else path) for path in paths]
+    rest = len(names) - MAX_NAMED_FILES
+    return ", ".join(names[:MAX_NAMED_FILES]) + (f" and {rest:,} more" if rest > 0 else "")
