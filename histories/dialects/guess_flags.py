@@ -30,10 +30,9 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
     no = [word for word in NO if word in used] or [""]  # Go's `omitempty` and protobuf leave out false
     yes = [word for word in YES if word in used]
     for function, calls in guess.calls.items():
-        if path not in guess.stated and not guess.is_free(path, function):
-            continue
         own = vocabulary.kind_of(function)
-        if own == "read" and path in guess.reading.fields("result", function):
+        is_result = own == "read" and path in guess.reading.fields("result", function)
+        if is_result or (path not in guess.stated and not guess.is_free(path, function)):
             continue
         if path in guess.mapped.get(kind, ()):
             meanings = _stated_flag(guess, path, kind, function)

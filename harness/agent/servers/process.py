@@ -67,8 +67,7 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
             _open_to(account, site.folder.parent)
         folder.parent.mkdir()  # fails if it exists, so what is deleted at the end is ours
         (site.folder / OUTSIDE).symlink_to(folder.parent)
-        is_private = all("container" in build for build in builds) or not launch["user"]
-        folder.parent.chmod(0o700 if is_private else 0o711)
+        folder.parent.chmod(0o700 if all("container" in build for build in builds) else 0o711)
         account.make_folder(folder)
         account.make_folder(Path(launch["home"]))
     except OSError as error:
