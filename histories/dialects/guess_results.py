@@ -165,7 +165,7 @@ def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) ->
     empty = [path for path in ranks if not found[path]]
     if filled:
         chosen = min(filled, key=lambda path: (ranks[path], -len(found[path] & written)))
-        rivals = [path for path in filled if ranks[path] == ranks[chosen] or OBSERVED.fits(path)]
+        rivals = [path for path in filled if ranks[path] == ranks[chosen] or _speaks_of_answers(path)]
         rivals += [path for path in empty if _may_be_lost_result(guess, path, calls, ranks, chosen)]
         rivals = [path for path in rivals if not f"{path}.".startswith(f"{chosen}.")]
         rivals = [path for path in rivals if not chosen.startswith(f"{path}.")]
@@ -182,6 +182,12 @@ def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) ->
         guess.assign([chosen], "value", function)
         return []
     return [chosen]
+
+
+def _speaks_of_answers(path: str) -> bool:
+    """Return whether a name is such as `response_body`. One such as `read_mode` may describe the request."""
+    words = set(vocabulary.parts(vocabulary.last_name(path))) - {"read"}
+    return not PREDICTED.fits(path) and not words.isdisjoint({*OBSERVED.names, *OBSERVED.parts})
 
 
 def _are_statuses(found: set[Any], written: set[Any]) -> bool:
@@ -201,7 +207,7 @@ def _may_be_lost_result(
     if ranks[chosen] == _Rank.RESULT:
         return ranks[path] == _Rank.RESULT and is_unused
     if ranks[path] <= _Rank.VALUE:
-        return ranks[path] < ranks[chosen] and not (ranks[path] == _Rank.VALUE and OBSERVED.fits(chosen))
+        return ranks[path] < ranks[chosen] and not (ranks[path] == _Rank.VALUE and _speaks_of_answers(chosen))
     return is_unused and not any(hint.fits(path) for hint in OFTEN_EMPTY)
 
 
