@@ -96,8 +96,11 @@ def undo(run: Path) -> None:
 
 def _end_fault(run: Path, order: Path) -> None:
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), "launch"]
-    start = partial(subprocess.Popen, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-    with suppress(OSError), start(preexec_fn=partial(mount_again, run)) as launcher:
+    pipe, mount = subprocess.PIPE, partial(mount_again, run)
+    with (
+        suppress(OSError),
+        subprocess.Popen(command, stdin=pipe, stdout=pipe, bufsize=0, preexec_fn=mount) as launcher,  # noqa: S603, PLW1509  our own archive, from a process with one thread
+    ):
         assert launcher.stdin is not None
         assert launcher.stdout is not None
         launcher.stdin.write(order.read_bytes() + b"\n")
