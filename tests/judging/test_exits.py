@@ -109,10 +109,13 @@ def test_a_node_that_has_joined_again_has_no_excuse():
     )
 
 
-@pytest.mark.parametrize(("in_doubt", "said"), [(True, "after a request to remove it"), (False, "CRASH")])
-def test_a_node_may_stop_at_any_time_if_its_removal_was_not_refused(in_doubt, said):
+@pytest.mark.parametrize(
+    ("in_doubt", "log", "ruling"),
+    [(True, "removed", "did-not-serve"), (True, "panic: out of range", "CRASH"), (False, "removed", "CRASH")],
+)
+def test_a_removal_in_doubt_makes_a_stop_unknown_and_excuses_no_panic(in_doubt, log, ruling):
     request = {"action": "ChangeMembers", "through": "n1", "outcome": {"in_doubt": in_doubt}}
-    assert said in ruled(node("n2", life(-1, 30)), faults=[fault(action=request)])
+    assert ruled(node("n2", life(-1, 30, log=log)), faults=[fault(action=request)]) == ruling
 
 
 def test_a_wipe_excuses_later_starts_only_until_the_node_has_served_again():

@@ -3,7 +3,8 @@
 A process that ends without being killed has crashed, with these exceptions:
 
 - It was asked to stop, and did so without a fatal signal, a panic or an uncaught exception.
-- It stopped deliberately, and has an excuse (`excuses.py`).
+- It stopped deliberately, and has an excuse (`excuses.py`). If it is in doubt whether the node was removed from
+  its cluster, the run is unknown, and a panic or a failed assertion is a crash.
 - It is a job, and finished with status 0.
 - Its restart policy covers the exit. The node then has to stay up in the end.
 - It never got to work, before any fault. That is a mistake of set-up, and nothing was tested.
@@ -34,6 +35,8 @@ from ...verdict import Cause
 from .attempts import FOREVER
 from .excuses import (
     NOT_SKIPPED,
+    Condition,
+    Harm,
     excuse_for_crash_loop,
     excuse_for_exit,
     excuse_for_silence,
@@ -121,7 +124,7 @@ def _ruling(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | Non
     harm = excuse_for_exit(facts, node, life)
     # Our runtime reports a failed call on the disk as an error, so any other exit of it is the node's own.
     if harm and (node.writes_own_files or life.error) and not is_crash(life.status, life.log):
-        return f"stopped {harm.condition.value}"
+        return _stopped_for(harm, node, life)
     if life.asked == STOP:
         return _stopped(node, life)
     if life.restarts and not is_fatal_signal(life.status, life.log):
@@ -143,6 +146,18 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
     if how:
         evidence["how"] = how
     return Violation("CRASH", f"{node} {how or 'exited unexpectedly'}: {status}.", evidence)
+
+
+def _stopped_for(harm: Harm, node: NodeRecord, life: Life) -> Objection | str:
+    """Rule on a deliberate stop. Only what has certainly happened to the node can make that a pass."""
+    if harm.condition is not Condition.IN_DOUBT:
+        return f"stopped {harm.condition.value}"
+    violation = crash(node.name, life.status, life.log, life.end)
+    if is_unclean_stop(life.status, life.log):
+        return violation
+    return unless(
+        Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}, which got no answer"), violation
+    )
 
 
 def _stopped(node: NodeRecord, life: Life) -> Objection | str:
