@@ -22,11 +22,12 @@ from ..findings.catalog import (
     failing_change,
     findings,
     is_older_than_fix,
-    moves,
 )
 from ..findings.fingerprint import broader_ids
-from ..findings.marks import Remark, read_remarks
+from ..findings.grouping import Grouping
+from ..findings.marks import Remark
 from ..findings.nights import Change, Night, read_nights
+from ..findings.scope import WITH, WITHOUT
 from ..plugins import registry
 from ..report.findings import as_document, state_of
 from ..report.stored_story import read_story
@@ -107,21 +108,25 @@ def what_was_found(
     Raises:
         UsageError: `findings.toml` is invalid.
     """
-    remarks, failing = read_remarks(campaign.store), list(failing)
+    failing = list(failing)
     name = campaign.folder.name
     replays = [night for night in read_nights(campaign.store) if night.campaign == name and night.reason]
     if not failing and not replays:
         return [], 0
     with closing(Index(campaign.store)) as index:
         index.refresh(time.time_ns())
-        known, moved = findings(index, today, without=name), moves(remarks, index)
-    replayed = {moved.get(night.finding, night.finding): night for night in replays}
-    in_replays = {moved.get(each, each): night for night in replays for each in night.showed}
+        known, grouping = findings(index, today, without=name), Grouping(index, today)
+    replayed = {grouping.of_id(night.finding): night for night in replays}
+    in_replays = {
+        shown: night
+        for night in replays
+        if night.showed
+        for shown in grouping.of_run(night.where, night.showed)
+    }
     groups: dict[str, list[RunResult]] = defaultdict(list)
     for run in failing:
-        leading, *others = (moved.get(each, each) for each in map(current_id, run.findings))
-        for each_id in dict.fromkeys([moved.get(run.where or "", leading), *others]):
-            groups[each_id].append(run)
+        for shown in grouping.of_run(run.where, map(current_id, run.findings)):
+            groups[shown].append(run)
     found = []
     for each in known:
         runs, own_replay, other_replay = (
@@ -223,6 +228,8 @@ def _known_entries(finding: Finding, runs: Sequence[RunResult], known: Sequence[
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
     names = {finding.id, *finding.also, *finding.former_ids, *broader_ids(finding.id)}
     seen_as = {current_id(each) for run in runs for each in run.findings}
+    if any(finding.id.startswith((name + WITH, name + WITHOUT)) for name in seen_as):
+        seen_as = set()  # its runs were recorded under the ID of an entry whose scope they are outside of
     if named := [
         each for each in known if (name := current_id(each.finding or "")) in names or {name} == seen_as
     ]:

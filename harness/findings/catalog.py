@@ -22,7 +22,8 @@ from ..plugins.revisions import is_part_of
 from ..store.directory import RunDirectory
 from ..store.index import Index
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
-from .fingerprint import UNDER, broader_ids, fingerprints
+from .fingerprint import broader_ids, fingerprints
+from .grouping import Grouping
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
 from .titles import best_title
@@ -45,26 +46,19 @@ APPLY_MOVES = (
     "CREATE TEMP TABLE moved AS SELECT key AS what, value AS finding FROM json_each(:moved)",
     """
     CREATE TEMP TABLE found AS
-    SELECT coalesce(run.finding, shape.finding, runs.finding) AS finding, path, system, backend, bugs,
+    SELECT json_extract(grouped.value, '$[0]') AS finding, runs.path AS path, system, backend, bugs,
         revision, started, operations, is_replay, cause, shape, sentence, title
-    FROM runs LEFT JOIN moved run ON run.what = path LEFT JOIN moved shape ON shape.what = runs.finding
-    WHERE runs.finding <> ''
+    FROM json_each(:of_runs) grouped JOIN runs ON runs.path = grouped.key
     UNION ALL
-    SELECT coalesce(moved.finding, json_extract(other.value, '$.id')), runs.path, system, backend, bugs,
+    SELECT json_extract(grouped.value, '$[' || (other.key + 1) || ']'), runs.path, system, backend, bugs,
         revision, started, operations, is_replay, json_extract(other.value, '$.kind'),
         json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence'),
         json_extract(other.value, '$.title')
-    FROM runs JOIN json_each(other_findings) other
-        LEFT JOIN moved ON what = json_extract(other.value, '$.id')
-    WHERE runs.finding <> ''
+    FROM json_each(:of_runs) grouped JOIN runs ON runs.path = grouped.key JOIN json_each(other_findings) other
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
 """`found` has the failures, each with the finding to which it belongs after merges and splits."""
-NAMES = """
-SELECT finding FROM runs WHERE finding <> ''
-UNION SELECT json_extract(value, '$.id') FROM runs JOIN json_each(other_findings) WHERE finding <> ''
-"""
 COUNT = """
 SELECT finding, bugs, revision, is_replay, count(DISTINCT path) AS runs, min(started) AS first,
     max(started) AS last
@@ -160,13 +154,13 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     Raises:
         UsageError: `findings.toml` can't be understood.
     """
-    remarks = read_remarks(index.store)
-    ask = index.ask
-    moved = _regroup(index, remarks)
+    grouping, ask = Grouping(index, today), index.ask
+    remarks = grouping.marks.remarks
+    _regroup(index, grouping)
     nights: dict[str, list[Night]] = {}
     for night in read_nights(index.store):
         if night.campaign != without:
-            nights.setdefault(moved.get(night.finding, night.finding), []).append(night)
+            nights.setdefault(grouping.of_id(night.finding), []).append(night)
     newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
     easiest = {row["finding"]: row for row in ask(EASIEST_RUN_OF_EACH)}
     totals: dict[tuple[str, str], int] = {}
@@ -183,8 +177,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         if name not in newest:
             continue  # only journal lines remain
         former = _former_ids(index.store, newest[name])
-        marked = (remarks[marked] for marked in (name, *former, *broader_ids(name)) if marked in remarks)
-        remark, last = next(marked, Remark()), newest[name]
+        remark, last = grouping.marks.mark_of(name, former), newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
         seen = [row for row in counted if not row["bugs"]] or counted
         originals = [row for row in seen if not row["is_replay"]] or seen
@@ -336,30 +329,15 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
     return [*merged, new]
 
 
-def moves(remarks: Mapping[str, Remark], index: Index | None = None) -> dict[str, str]:
-    """Return the finding to which each merged finding (by ID) and each split run (by path) was moved.
-
-    With the index, runs that were not shrunk join those that were, if all of these need the same faults.
-    """
-    names = [row["finding"] for row in index.ask(NAMES)] if index else []
-    shrunk: dict[str, list[str]] = {}
-    for name in names:
-        if UNDER in name and broader_ids(name):
-            shrunk.setdefault(broader_ids(name)[0], []).append(name)
-    moved = {name: needs[0] for name, needs in shrunk.items() if len(needs) == 1}
-    for name in dict.fromkeys((*names, *remarks)):
-        marked = (remarks[marked] for marked in (name, *broader_ids(name)) if marked in remarks)
-        if (same_as := next(marked, Remark()).same_as) and same_as not in broader_ids(name):
-            moved[name] = moved.get(same_as, same_as)
-    return moved | {path: remark.same_as or name for name, remark in remarks.items() for path in remark.runs}
-
-
-def _regroup(index: Index, remarks: Mapping[str, Remark]) -> dict[str, str]:
-    """Apply the merges and splits of `findings.toml` to the index's temporary table `found`; return them."""
-    moved = moves(remarks, index)
+def _regroup(index: Index, grouping: Grouping) -> None:
+    """Fill the index's temporary tables `moved` and `found`."""
+    journaled = (row["finding"] for row in index.ask("SELECT DISTINCT finding FROM others"))
+    given = {
+        "moved": json.dumps({name: grouping.of_id(name) for name in journaled}),
+        "of_runs": json.dumps(grouping.of_runs),
+    }
     for statement in APPLY_MOVES:
-        index.ask(statement, {"moved": json.dumps(moved)} if ":moved" in statement else ())
-    return moved
+        index.ask(statement, given)
 
 
 def _state(

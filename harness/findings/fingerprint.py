@@ -15,8 +15,8 @@ fail, so their violations carry a *signature* (`judging/signatures.py`), which e
     minio-lin-3f9a2c-81be-under-kill    once shrunk, the faults that it needs
     minio-lin-3f9a2c-07d4-no-faults     it showed before any fault
 
-A mark on a shorter ID holds for the longer ones, unless they have their own. A crash with a known cause has
-one ID however its process ended (`compat/findings.py`).
+A mark on a shorter ID holds for the longer ones within its scope (`scope.py`), unless they have their own. A
+crash with a known cause has one ID however its process ended (`compat/findings.py`).
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
 client misses. A simulated run belongs to the finding of the violation that is nearest to the cause. Of a real
@@ -33,9 +33,11 @@ from typing import TYPE_CHECKING, Any
 from ..compat.findings import SHAPES_OF_ANOMALIES, SHAPES_OF_LOGS, current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
+from .scope import Failure
 from .titles import (
     CLIENTS_SAW,
     INTERNAL,
+    READS,
     UNNOTICED,
     best_title,
     capitalized,
@@ -45,13 +47,13 @@ from .titles import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
 FRAME = re.compile(r'File "(?P<file>[^"]+)", line \d+, in (?P<function>\S+)')
 NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/runtime/|^<frozen ")
 """Files in a traceback that are not the system's own."""
 SIGNATURE, UNDER = "signature", "-under-"
-_EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}.+)?")
+_EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
 REPEATED = "repeated"
 OUTAGES = ("LIVE", "UNREADABLE")
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
@@ -83,6 +85,15 @@ class Fingerprint:
     """Its symptom in a few words (`titles.py`)."""
     former_ids: tuple[str, ...] = field(default=(), compare=False)
     """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. Their marks hold."""
+    symptom: str = field(default="", compare=False)
+    """What tells two bugs with this ID apart, once one of them is marked as known (`scope.py`)."""
+    faults: tuple[str, ...] | None = field(default=None, compare=False)
+    """The faults that can have caused it. None stands for all faults of its run."""
+
+    def failure(self, faults_of_run: Iterable[str]) -> Failure:
+        """Return what a mark asks of it."""
+        faults = faults_of_run if self.faults is None else self.faults
+        return Failure(self.id, self.symptom, tuple(sorted(faults)))
 
 
 NOTHING = Fingerprint("", "", "", "")
@@ -91,8 +102,25 @@ NOTHING = Fingerprint("", "", "", "")
 
 def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerprint:
     """Return the finding to which a failed run belongs, from its violations as `verdict.json` has them."""
-    violation = nearest(violations)
-    return replace(_untitled(system, violation), title=_title(violation, violations))
+    return _described(system, nearest(violations), violations)
+
+
+def _described(
+    system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
+) -> Fingerprint:
+    """Return the fingerprint of one of a run's violations, with what the others add to it."""
+    found = replace(_untitled(system, violation), title=_title(violation, violations))
+    if signature := violation.get("evidence", {}).get(SIGNATURE):
+        faults = signature.get("needs", signature.get("after"))
+        return replace(found, faults=None if faults is None else tuple(faults))
+    if violation["kind"] != "LIN":
+        return found
+    has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in violations)
+    return replace(found, symptom="unwritten-value" if has_unwritten else "wrong-order")
+
+
+def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
+    return is_alone(evidence) and evidence["operations"][0].get("f") in READS
 
 
 def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
@@ -140,7 +168,7 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
         # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
         distinction = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
         if (kind, distinction) not in distinct:
-            distinct[kind, distinction] = replace(finding, title=_title(violation, violations))
+            distinct[kind, distinction] = _described(system, violation, violations)
     return list(distinct.values())
 
 

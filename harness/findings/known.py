@@ -1,41 +1,95 @@
-"""Tells a search which findings are marked as known, so that it can go on to new ones."""
+"""Applies the marks to a failure: to which finding does it belong, and is that one known today?
+
+Searches ask this of each failing run, and the catalog of each stored one, so the two always agree.
+"""
 
 from __future__ import annotations
 
 import datetime as dt
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from .fingerprint import UNDER, broader_ids
 from .marks import Remark, read_remarks
+from .scope import Failure, Scope, groups_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
     from pathlib import Path
+
+    from .fingerprint import Fingerprint
+
+
+@dataclass(frozen=True)
+class Marks:
+    """The marks of a store and of the checkout, on one day."""
+
+    remarks: Mapping[str, Remark] = field(default_factory=dict)
+    today: dt.date = dt.date.min
+    stored: Collection[str] = ()
+    """The IDs of the stored failures, of which some may have been shrunk."""
+
+    @staticmethod
+    def of_store(store: Path) -> Marks:
+        """Return today's marks. Raises UsageError if they can't be understood."""
+        return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date())
+
+    def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
+        """Return the marks on a finding, or else those on an earlier or a shorter ID of it."""
+        remarks = (self.remarks.get(name) for name in (finding, *former_ids, *broader_ids(finding)))
+        return next((remark for remark in remarks if remark and remark.says_more_than_scope), Remark())
+
+    def is_known(self, finding: str, former_ids: Sequence[str] = ()) -> bool:
+        """Return whether an ID that `finding_of` has given is known today."""
+        mark = self.mark_of(finding, former_ids)
+        mark = self.mark_of(mark.same_as) if mark.same_as else mark
+        return not mark.fixed_by and mark.known_until is not None and self.today <= mark.known_until
+
+    def scope_of(self, finding: str) -> Scope | None:
+        """Return the scope of a finding's mark, if that has been found out."""
+        own = self.remarks.get(finding, Remark())
+        if own.needs is not None:
+            return Scope(own.symptoms, own.needs)
+        # A run that is shrunk later stays under the mark that its finding had before.
+        is_inherited = _shrunk_to(finding) and not own.says_more_than_scope
+        return self.scope_of(broader_ids(finding)[0]) if is_inherited else None
+
+    def finding_of(self, failure: Failure) -> str:
+        """Return the ID of the finding to which a failure belongs, before any merge."""
+        finding = self._shrunk_finding(failure) or failure.finding
+        while (scope := self.scope_of(finding)) and (difference := scope.difference(failure)):
+            finding += difference
+        return finding
+
+    def applied_to(self, fingerprint: Fingerprint, faults: Iterable[str]) -> Fingerprint:
+        """Return a fingerprint with the ID of its finding. `faults` are those of its run."""
+        finding = self.finding_of(fingerprint.failure(faults))
+        return fingerprint if finding == fingerprint.id else replace(fingerprint, id=finding, former_ids=())
+
+    def _shrunk_finding(self, failure: Failure) -> str | None:
+        """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one."""
+        fitting = sorted(
+            name
+            for name in {*self.remarks, *self.stored}
+            if name.startswith(failure.finding + UNDER)
+            and (needed := _shrunk_to(name))
+            and groups_of(needed) <= groups_of(failure.faults)
+        )
+        is_clear = len(fitting) == 1 or all(map(self.is_known, fitting))
+        return fitting[0] if fitting and is_clear else None
+
+
+NO_MARKS = Marks()
+
+
+def _shrunk_to(finding: str) -> list[str]:
+    """Return the faults that the ID of a shrunk real failure names."""
+    return finding.rpartition(UNDER)[2].split("+") if len(broader_ids(finding)) > 1 else []
 
 
 def known_findings(
     store: Path, former_ids: Callable[[str], Sequence[str]] = lambda _: ()
 ) -> Callable[[str], bool]:
-    """Return a test of whether a finding's ID is known today, by the marks of a store and of the checkout.
-
-    `former_ids` gives those of a finding's `Fingerprint`.
-
-    Raises:
-        UsageError: the marks can't be understood.
-    """
-    remarks, today = read_remarks(store), dt.datetime.now(dt.UTC).date()
-    # Shrinking adds to an ID the faults that it needs, which a search does not know yet.
-    unshrunk = {
-        broader_ids(name)[0]: mark for name, mark in remarks.items() if UNDER in name and broader_ids(name)
-    }
-
-    def mark_of(finding: str) -> Remark:
-        names = (finding, *former_ids(finding), *broader_ids(finding))
-        marks = (remarks[name] for name in names if name in remarks)
-        return next(marks, unshrunk.get(finding, Remark()))
-
-    def is_known(finding: str) -> bool:
-        mark = mark_of(mark_of(finding).same_as or finding)
-        return not mark.fixed_by and mark.known_until is not None and today <= mark.known_until
-
-    return is_known
+    """Return `Marks.is_known` for a store. `former_ids` gives those of a finding's `Fingerprint`."""
+    marks = Marks.of_store(store)
+    return lambda finding: marks.is_known(finding, former_ids(finding))

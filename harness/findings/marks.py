@@ -7,6 +7,7 @@
     [raft-lc-3f9a2c]
     known-until = 2027-01-31        # expected until then, that day included
     why = "ticket 12"
+    needs = [["kill"], ["partition", "pause"]]   # only in runs with a kill, and a partition or a pause
 
     [raft-es-1e1e68]
     fixed-by = "4fe1c22"            # a run that shows it since brings it back
@@ -59,6 +60,14 @@ class Remark(
     """The finding to which it belongs."""
     runs: tuple[str, ...] = ()
     """Runs that are this finding, whatever they look like; paths within the store."""
+    symptoms: tuple[str, ...] = ()
+    needs: tuple[tuple[str, ...], ...] | None = None
+    """With `symptoms`, the scope of its mark (`scope.py`). None if that has yet to be found out."""
+
+    @property
+    def says_more_than_scope(self) -> bool:
+        """A scope alone only narrows a mark that stands elsewhere, such as in a campaign file."""
+        return replace(self, symptoms=(), needs=None) != Remark()
 
 
 def repository_file() -> Path:
@@ -79,7 +88,14 @@ def read_remarks(store: Path) -> dict[str, Remark]:
     for name, shared in _read(repository_file()).items():
         own = remarks.get(name, shared)
         state = shared if shared.known_until or shared.fixed_by else own
-        remarks[name] = replace(state, same_as=shared.same_as or own.same_as, runs=own.runs)
+        scope = own if shared.needs is None else shared
+        remarks[name] = replace(
+            state,
+            same_as=shared.same_as or own.same_as,
+            runs=own.runs,
+            symptoms=scope.symptoms,
+            needs=scope.needs,
+        )
     return _by_current_id(remarks)
 
 
@@ -94,6 +110,8 @@ def _read(path: Path) -> dict[str, Remark]:
     document.pop("version", None)
     remarks = {name: from_json(Remark, value, f"{path}, {name}") for name, value in document.items()}
     for name, remark in remarks.items():
+        if () in (remark.needs or ()):
+            raise UsageError(f"{path}, {name}: `needs` has an empty list in it; name a fault there.")
         if remark.same_as and remarks.get(remark.same_as, Remark()).same_as:
             raise UsageError(
                 f"{path}, {name}: `same-as` is {remark.same_as}, which is itself the same as another; "
@@ -149,7 +167,7 @@ def change_remark_in(path: Path, finding: str, **said: Any) -> None:
         for name, value in said.items():
             key = name.replace("_", "-")
             entry.pop(key, None)
-            if value:
+            if value or (name == "needs" and value is not None):  # to need no fault is worth saying
                 entry[key] = to_builtins(value, builtin_types=(dt.date, dt.datetime))
         if not entry:
             del document[finding]

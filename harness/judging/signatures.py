@@ -1,8 +1,8 @@
 """Gives each violation of a real server its signature, which tells its finding from others of that symptom.
 
-`findings/fingerprint.py` makes IDs of them. A signature has a `shape`, and the time by which the violation
-was `seen`. Where a trial has shown them, it has `needs`, the faults without which the violation does not
-show, and the `files` whose lost data brings it about.
+`findings/fingerprint.py` makes IDs of them. A signature has a `shape`, the time by which the violation was
+`seen`, and the faults `after` which that was. Where a trial has shown them, it has `needs`, the faults
+without which the violation does not show, and the `files` whose lost data brings it about.
 """
 
 from __future__ import annotations
@@ -60,13 +60,15 @@ def signed(
     if not result.violations:
         return result
     shrunk = read_shrunk(directory)
-    first_fault = min(injection_times(faults, history).values(), default=None)
+    injected = injection_times(faults, history)
+    first_fault = min(injected.values(), default=None)
     violations = []
     for violation in result.violations:
         evidence, known = violation.evidence, shrunk.get(violation.kind, {})
         signature: dict[str, Any] = {"shape": _shape(evidence)}
         if (seen := _seen(evidence, history)) is not None:
             signature["seen"] = seen
+            signature |= _faults_before(seen, faults, injected) if _is_whole_story(evidence) else {}
         if violation.kind == "CRASH" and "status" in evidence:
             violations.append(with_shrunk(_crash(violation, signature), known))
             continue
@@ -93,6 +95,10 @@ def with_shrunk(violation: Violation, known: Mapping[str, Any]) -> Violation:
     if known.get("needs") is not None and not (violation.kind == "CRASH" and "status" in violation.evidence):
         signature.setdefault("needs", known["needs"])
     return replace(violation, evidence={**violation.evidence, SIGNATURE: signature})
+
+
+def _faults_before(seen: int, faults: Sequence[FaultRecord], injected: Mapping[str, int]) -> dict[str, Any]:
+    return {"after": sorted({fault.fault for fault in faults if injected.get(fault.id, inf) <= seen})}
 
 
 def first_in_time(results: Sequence[CheckResult]) -> list[CheckResult]:

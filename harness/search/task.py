@@ -18,9 +18,11 @@ from splitbrain.systems.external import OWN_PROCESS
 from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError, UndecidedError, UsageError
+from ..findings.known import NO_MARKS, Marks
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
+from ..simulation.edits import without_faults
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.run_journals import RunResult
@@ -56,6 +58,7 @@ class Task:
     sample: int = SAMPLE
     settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """Replace the settings of each case. Unlike those in `limits`, the system need not declare them."""
+    marks: Marks = field(default=NO_MARKS, compare=False)
 
     def space(self) -> Space:
         """Return the space that cases are drawn from."""
@@ -83,10 +86,10 @@ class Task:
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
-            run = replace(summarise(space, case, patterns, covered=covered)[0], seed=number)
+            run = replace(self._result(space, case, patterns, covered=covered), seed=number)
             if run.verdict == "invalid" or not has_chase(space, number):
                 return run
-            chase = summarise(space, draw_chase(space, number), patterns)[0]
+            chase = self._result(space, draw_chase(space, number), patterns)
             return replace(chase, chased=True) if chase.verdict == "invalid" else run
         except StuckError as error:
             return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
@@ -102,10 +105,29 @@ class Task:
                 causes=(Cause.HARNESS_ERROR.value,),
             )
 
+    def _result(
+        self, space: Space, case: RunSpec, patterns: Mapping[str, NotePattern], *, covered: bool = False
+    ) -> RunResult:
+        """Run a case. If it seems to show a known bug, prove that it passes without that bug's faults.
+
+        A case that still fails without them shows another bug, and its run is the result.
+        """
+        run = summarise(space, case, patterns, covered=covered, marks=self.marks)[0]
+        for finding in filter(self.marks.is_known, run.findings):
+            scope = self.marks.scope_of(finding)
+            for need in scope.needs if scope else ():
+                if (milder := without_faults(case, need)).faults == case.faults:
+                    continue  # a mark by hand may name a fault that is no group
+                other = self._result(space, milder, patterns)
+                if not all(map(self.marks.is_known, other.findings)):
+                    return replace(other, without=(*need, *other.without))
+        return run
+
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
     """Return the case that gave a result."""
-    return (draw_chase if run.chased else draw)(space, run.seed)
+    case = (draw_chase if run.chased else draw)(space, run.seed)
+    return without_faults(case, run.without) if run.without else case
 
 
 @collection_rare()
@@ -115,6 +137,7 @@ def summarise(
     patterns: Mapping[str, NotePattern],
     *,
     covered: bool = False,
+    marks: Marks = NO_MARKS,
 ) -> tuple[RunResult, SimulatedOutcome]:
     """Run and check a case. If it has a violation, run it again to confirm that.
 
@@ -136,6 +159,9 @@ def summarise(
     run = result_of(resolved, outcome, assessment, case.seed)
     if run.kinds and not {*run.kinds} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}:
         run = replace(run, verdict="unknown", repeated=False)
+    if run.verdict == "invalid":
+        finding = marks.applied_to(assessment.fingerprint(resolved.system.name), case.faults)
+        run = replace(run, findings=(finding.id,))
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
         run,
@@ -143,7 +169,6 @@ def summarise(
         bugs=case.bugs,
         ended=outcome.ended,
         steps=outcome.steps,
-        findings=(assessment.finding(resolved.system.name),) if run.verdict == "invalid" else (),
         reached=reached(outcome, patterns),
         coverage=coverage,
         nodes=len(case.members),

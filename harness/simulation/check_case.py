@@ -9,7 +9,7 @@ from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
 from splitbrain.histories import build_history
 
 from ..backends.sim.environment import EPOCH
-from ..findings.fingerprint import fingerprint
+from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..judging.checks import RecordedRun, check_run
 from ..judging.second_runs import without_slow_answers
 from .patient_clients import only_slow
@@ -47,8 +47,12 @@ class Assessment:
 
     def finding(self, system: str) -> str:
         """Return the ID of the run's finding, by its fingerprint, or "" if there is no violation."""
-        violations = [each.to_json() for each in self.violations]
-        return fingerprint(system, violations).id if violations else ""
+        return self.fingerprint(system).id
+
+    def fingerprint(self, system: str) -> Fingerprint:
+        """Return the fingerprint of the run, which is `NOTHING` if there is no violation."""
+        violations = [violation.to_json() for violation in self.violations]
+        return fingerprint(system, violations) if violations else NOTHING
 
 
 def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:

@@ -10,10 +10,11 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.overrides import CrashPoint, Override
+from ..findings.scope import groups_of
 from ..spec.run_spec import RunSpec, ScriptedOperation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ..faults.plan import PlannedFault
     from .simulate import SimulatedOutcome
@@ -55,6 +56,28 @@ def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]
     points = tuple(each for each in incidents if isinstance(each, CrashPoint))
     faults = [each for each in incidents if not isinstance(each, CrashPoint)]
     return replace(with_faults(case, faults), crash_points=points)
+
+
+def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
+    """Return the case without some groups of faults (`findings/scope.py`).
+
+    If kills stay, a power cut becomes one. That tells the loss of unsynced data from the restart.
+    """
+
+    def stays(*faults: str) -> bool:
+        return groups_of(faults).isdisjoint(groups)
+
+    faults = [
+        entry if stays(entry.fault) else replace(entry, fault="kill", parameters={})
+        for entry in case.plan.faults
+        if stays("kill" if entry.fault == "power-cut" else entry.fault)
+    ]
+    points = [replace(point, power=point.power and stays("power-cut")) for point in case.crash_points]
+    case = replace(with_faults(case, faults), crash_points=tuple(points) if stays("kill") else ())
+    if not stays("partition"):
+        network = replace(case.environment.network, loss=0.0, duplicate=0.0, reorder=0.0, adversary=UNSET)
+        case = replace(case, environment=replace(case.environment, network=network), overrides=())
+    return case.with_all_steps()
 
 
 def incidents(case: RunSpec) -> tuple[PlannedFault | CrashPoint, ...]:

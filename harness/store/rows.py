@@ -44,6 +44,19 @@ class _Environment(Struct):
     network: _Network = field(default_factory=_Network)
 
 
+class _Fault(Struct):
+    fault: str
+    triggered_by: dict[str, Any] | None = None
+
+
+class _Plan(Struct):
+    faults: list[_Fault] = []
+
+
+class _CrashPoint(Struct):
+    power: bool = False
+
+
 class _Spec(Struct):
     system: str
     workload: str
@@ -53,11 +66,8 @@ class _Spec(Struct):
     seed: int = 0
     bugs: list[str] = []
     environment: _Environment = field(default_factory=_Environment)
-
-
-class _Fault(Struct):
-    fault: str
-    triggered_by: dict[str, Any] | None = None
+    plan: _Plan = field(default_factory=_Plan)
+    crash_points: list[_CrashPoint] = []
 
 
 class _Outcome(Struct):
@@ -151,6 +161,11 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
     violations = to_builtins(verdict.violations)
     found, *others = fingerprints(directory.path.parent.name, violations) or [NOTHING]
+    planned = {  # as `RunSpec.faults`
+        *lasting,
+        *(entry.fault for entry in spec.plan.faults),
+        *("power-cut" if point.power else "kill" for point in spec.crash_points),
+    }
     return {
         **row,
         "finding": found.id,
@@ -160,6 +175,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
         "title": found.title,
         "heading": title_of_run(violations),
         "other_findings": encode(others).decode(),
+        "failures": encode([finding.failure(planned) for finding in (found, *others) if finding.id]).decode(),
         "verdict": word,
         "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),
         "reason": verdict.reason,

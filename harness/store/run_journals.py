@@ -98,6 +98,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The milestones of the system that a simulated run saw."""
     chased: bool = False
     """Whether this is the result of its seed's second case, a chase (`search/generate/chases.py`)."""
+    without: tuple[str, ...] = ()
+    """The groups of faults that were taken out of its seed's case, to see past a known finding."""
     nodes: int = 0
     states: tuple[int, ...] = ()
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
@@ -112,13 +114,25 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Whether it repeats the run with its seed, to settle an outage (`conclusion/suspicions.py`)."""
     settle: tuple[str, ...] = ()
     """After an outage, the arguments of the `splitbrain` command that settles it, but for its plan."""
+    follow_up: Any = None
+    """The follow-up that is due after an outage, as `search/real/agenda.py` stores it."""
+    rate: float = 0.0
+    """The operations a second that a real run of a search asked for."""
+    was_overloaded: bool = False
+    """Whether the machine was busy, or its case was meant to overload the system."""
+    machine_seconds: float | None = None
+    """What it cost a campaign, if that is not its `seconds` because it ran beside other clusters."""
+    tested: tuple[str, ...] | None = None
+    """The faults that were seen to take effect in a real run of a search."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:
         """Return the run with the result that `splitbrain run --json` printed."""
         if verdict.get("error"):
             cause = "harness-error" if verdict["error"] == "harness" else "never-came-up"
-            return replace(self, verdict=FAILED, reason=verdict["reason"], causes=(cause,))
+            return replace(
+                self, verdict=FAILED, reason=verdict["reason"], causes=(cause,), away=verdict.get("away", {})
+            )
         word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         causes = set(verdict.get("causes", ()))
         if word == "unknown" and "outage" in (verdict.get("context") or {}):

@@ -1,0 +1,72 @@
+"""Sorts the stored failures into findings: by fingerprint, by the scopes of marks, and as the user said."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING
+
+from msgspec.json import Decoder
+
+from .fingerprint import broader_ids
+from .known import Marks
+from .marks import read_remarks
+from .scope import Failure
+
+if TYPE_CHECKING:
+    import datetime as dt
+    from collections.abc import Iterable
+
+    from ..store.index import Index
+
+_FAILURES = Decoder(list[Failure])
+
+
+class Grouping:
+    """The findings of each failed run of a store, or of those from `before` a time.
+
+    Raises:
+        UsageError: the marks can't be understood.
+    """
+
+    def __init__(self, index: Index, today: dt.date, before: str | None = None) -> None:
+        rows = index.ask(
+            "SELECT path, started, failures FROM runs WHERE finding <> '' ORDER BY started, path"
+        )
+        self.failures = {
+            row["path"]: _FAILURES.decode(row["failures"])
+            for row in rows
+            if before is None or row["started"] < before
+        }
+        """By the path of their run, the oldest first."""
+        stored = {failure.finding for failures in self.failures.values() for failure in failures}
+        self.marks = Marks(read_remarks(index.store), today, stored)
+        self.of_runs: dict[str, list[str]] = {}
+        """The finding of each of those failures."""
+        self._successors: dict[str, Counter[str]] = defaultdict(Counter)
+        for path, failures in self.failures.items():
+            findings = [self.marks.finding_of(failure) for failure in failures]
+            for failure, finding in zip(failures, findings, strict=True):
+                for name in {finding, failure.finding, *broader_ids(failure.finding)[:-1]}:
+                    self._successors[name][finding] += 1
+            self.of_runs[path] = findings
+        self.of_runs = {path: list(map(self._merged, findings)) for path, findings in self.of_runs.items()}
+        for name, remark in self.marks.remarks.items():
+            for path in self.of_runs.keys() & remark.runs:
+                self.of_runs[path][0] = remark.same_as or name
+
+    def of_id(self, name: str) -> str:
+        """Return today's finding for an ID in a journal."""
+        return self._merged(self._successor(name))
+
+    def of_run(self, path: str | None, recorded: Iterable[str]) -> list[str]:
+        """Return the findings of a run: by its files, or by the `recorded` IDs if it was not kept."""
+        return list(dict.fromkeys(self.of_runs.get(path or "") or map(self.of_id, recorded)))
+
+    def _successor(self, name: str) -> str:
+        """If all stored runs of an ID have got another, as by shrinking, return the commonest of those."""
+        successors = self._successors.get(name)
+        return name if not successors or name in successors else successors.most_common(1)[0][0]
+
+    def _merged(self, finding: str) -> str:
+        same_as = self.marks.mark_of(finding).same_as
+        return self._successor(same_as) if same_as and same_as not in broader_ids(finding) else finding

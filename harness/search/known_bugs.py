@@ -1,0 +1,152 @@
+"""Finds out the scope of a known mark (`findings/scope.py`) from the runs that it was made for.
+
+A group of faults is needed if each of those runs had it, and none fails without it. Only simulation can show
+the second part. Leaving a fault out also changes the timing, so each run is tried under several seeds. If no
+single group is needed, the bug needs one of several, as a stale read needs a partition or a pause.
+
+No new cases are drawn, and no run is used that today's code doesn't repeat exactly. Either could show a
+second bug, which the mark would then hide.
+
+Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
+of those that its runs have in common will do.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing, suppress
+from dataclasses import replace
+from itertools import combinations, islice
+from typing import TYPE_CHECKING
+
+from msgspec import structs
+
+from ..errors import HarnessError, UndecidedError, UsageError
+from ..findings.catalog import SMALLEST, findings
+from ..findings.grouping import Grouping
+from ..findings.known import Marks
+from ..findings.marks import Remark, change_remark
+from ..findings.scope import Failure, Need, Scope, groups_of
+from ..replay.file import read_replay
+from ..replay.replay import repeat
+from ..simulation.check_case import assess
+from ..simulation.edits import without_faults
+from ..simulation.simulate import simulate
+from ..spec.resolve import resolve
+from ..store.index import Index
+from ..store.recognise import REPLAY
+
+if TYPE_CHECKING:
+    import datetime as dt
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from ..spec.run_spec import RunSpec
+
+MAX_CASES, TRIALS = 8, 24
+"""A need is put to so many trials, which vary so many of the finding's runs."""
+
+
+def marks_for_search(
+    store: Path, also_known: Mapping[str, dt.date] | None = None, *, before: str | None = None
+) -> Marks:
+    """Return today's marks, after giving a scope to each known one that has none but has stored runs.
+
+    Those are the marks of earlier releases, those that were made without the store, and those of a campaign
+    file, which are `also_known`. Only runs from `before` a time count, since the later ones are to be judged.
+
+    Raises:
+        UsageError: the marks can't be understood, or the store can't be written.
+    """
+    marks = _with_known(Marks.of_store(store), also_known or {})
+    if not store.is_dir() or not any(map(marks.is_known, marks.remarks)):
+        return marks
+    with closing(Index(store)) as index:
+        index.refresh(time.time_ns())
+        found, grouping = findings(index, marks.today), Grouping(index, marks.today, before)
+    for finding in found:
+        for name in (finding.id, *finding.also):
+            is_due = marks.is_known(name, finding.former_ids) and marks.scope_of(name) is None
+            if is_due and (scope := scope_of(name, grouping, store)):
+                change_remark(store, name, **scope._asdict())
+    return _with_known(Marks.of_store(store), also_known or {})
+
+
+def _with_known(marks: Marks, known: Mapping[str, dt.date]) -> Marks:
+    added = {
+        name: structs.replace(marks.remarks.get(name, Remark()), known_until=until)
+        for name, until in known.items()
+        if not marks.is_known(name)
+    }
+    return replace(marks, remarks={**marks.remarks, **added})
+
+
+def scope_of(finding: str, grouping: Grouping, store: Path) -> Scope | None:
+    """Return the scope that covers the stored runs of a finding, or None if it has none."""
+    failures = {
+        path: failure
+        for path, of_run in grouping.failures.items()
+        for failure in of_run
+        if grouping.marks.finding_of(failure) == finding and grouping.of_id(finding) in grouping.of_runs[path]
+    }
+    if not failures:
+        return None
+    symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
+    failed_under = [groups_of(failure.faults) for failure in failures.values()]
+    simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
+    replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
+    if cases := list(islice(_repeating(replays), MAX_CASES)):
+        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs())
+    if not all(failed_under):
+        return Scope(symptoms)
+    suspects = frozenset.intersection(*failed_under) or frozenset.union(*failed_under)
+    return Scope(symptoms, (tuple(sorted(suspects)),))
+
+
+def _repeating(replays: Iterable[Path]) -> Iterator[RunSpec]:
+    """Yield the cases of those replay files that exist, and that today's code repeats step by step."""
+    for path in replays:
+        with suppress(UsageError, UndecidedError, HarnessError):  # its code may be gone, or not be allowed
+            if path.is_file() and (repeated := repeat(read_replay(path))).same:
+                yield repeated.case
+
+
+class _Trials:
+    """Runs the failing cases of a finding without some faults."""
+
+    def __init__(
+        self, cases: Sequence[RunSpec], failures: Collection[Failure], failed_under: Iterable[frozenset[str]]
+    ) -> None:
+        self._cases = cases
+        self._wanted = {(failure.finding, failure.symptom) for failure in failures}
+        self._failed_under = set(failed_under)
+        """The groups of faults of each run that has shown the finding, trials included."""
+
+    def needs(self) -> tuple[Need, ...]:
+        """Return each group that is needed, or else the fewest groups of which one is."""
+        groups = sorted(frozenset.union(*self._failed_under))
+        needed = [(group,) for group in groups if self._is_needed((group,))]
+        # A later trial may have failed without a group that seemed to be needed.
+        if needed := list(filter(self._was_always_met, needed)):
+            return tuple(need for need in needed if need != ("kill",) or ("power-cut",) not in needed)
+        choices = (need for size in range(2, len(groups) + 1) for need in combinations(groups, size))
+        return tuple(islice(filter(self._is_needed, choices), 1))
+
+    def _was_always_met(self, need: Need) -> bool:
+        return not any(groups.isdisjoint(need) for groups in self._failed_under)
+
+    def _is_needed(self, need: Need) -> bool:
+        if not self._was_always_met(need):
+            return False
+        for trial in range(TRIALS):
+            reseeds, place = divmod(trial, len(self._cases))
+            case = without_faults(self._cases[place], need)
+            if self._fails(structs.replace(case, seed=case.seed + reseeds)):
+                self._failed_under.add(groups_of(case.faults))
+                return False
+        return True
+
+    def _fails(self, case: RunSpec) -> bool:
+        resolved = resolve(case)
+        found = assess(resolved, simulate(case, resolved)).fingerprint(resolved.system.name)
+        return (found.id, found.symptom) in self._wanted
