@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from collections import Counter
 from contextlib import suppress
@@ -14,8 +15,8 @@ import click
 from msgspec.structs import replace
 
 from ..backends.capabilities import SSH, is_simulated
+from ..conclusion.stored import record_conclusion
 from ..errors import HarnessError, UsageError
-from ..findings.known import known_findings
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
@@ -26,6 +27,7 @@ from ..search.explore import STARTUP_SECONDS, search_task, within
 from ..search.explore import explore as run_seeds
 from ..search.generate.cases import draw_case
 from ..search.generate.space import Limits, open_space
+from ..search.known_bugs import marks_for_search
 from ..search.task import SAMPLE, repeats
 from ..search.verdict import HOUR, verdict_of, verdict_of_crashes
 from ..simulation.stored_run import REPLAY, keep_case
@@ -84,7 +86,9 @@ MAX_UNDECIDED_KEPT = 3
     metavar="N",
     help="Maximum number of runs.",
 )
-@time_option("Time limit in seconds [default without --runs: 60, on processes 300, more after an outage].")
+@time_option(
+    "Time limit in seconds. Repeating an outage may exceed it [default without --runs: 60, on processes 300]."
+)
 @click.option(
     "--seed",
     "first",
@@ -212,6 +216,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         task = search_task(
             options["system"], options["bugs"], limits, sample=sample, seconds=seconds, progress=line.pilots
         )
+    task = dataclasses.replace(task, marks=marks_for_search(store))
     with ExplorationLine() as line:
 
         def progress(search: SearchResult) -> None:
@@ -221,7 +226,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         campaign = run_seeds(
             task,
             seconds=seconds,
-            is_known=known_findings(store),
+            is_known=task.marks.is_known,
             check_determinism=repeats,
             progress=progress,
             **{name: options[name] for name in ("first", "seeds", "jobs", "keep_going", "guided")},
@@ -237,6 +242,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     shown = {"table": options["coverage"], "verbose": is_verbose()}
     emit(json.dumps(verdict) if json_output else render_campaign(verdict, first, **shown))
     write_junit_if_asked([verdict])
+    record_conclusion(store, verdict)
     return exit_code(verdict)
 
 
@@ -311,6 +317,7 @@ def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_o
     verdict = verdict_of_crashes(search, files)
     emit(json.dumps(verdict) if json_output else render_crashes(verdict, _run_verdict(files.values())))
     write_junit_if_asked([verdict])
+    record_conclusion(store, verdict)
     return exit_code(verdict)
 
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from .. import __version__
 from ..backends.capabilities import OWN_CLIENT, OWN_FILES, can, is_simulated
 from ..backends.netns.network import become_root
+from ..conclusion.stored import record_conclusion
 from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.source_files import source_of
@@ -73,6 +74,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
     write_text(folder / PAGE, render_sweep_page(verdict))
     emit(json.dumps(verdict) if json_output else render_sweep(verdict))
     write_junit_if_asked([verdict])
+    record_conclusion(store, verdict)
     return exit_code(verdict)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import INVALID, UNKNOWN, UsageError
+from ..errors import UsageError
 from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     type=POSITIVE,
     default=1,
     metavar="N",
-    help="Repeat the test with the next seeds, until one run is INVALID.",
+    help="Repeat the test with the next seeds, until a run has a violation that is not marked as known.",
 )
 @option(
     "--leave-running",
@@ -107,11 +107,40 @@ def run(
             prepared = replace(prepared, leave_running=lambda text: click.echo(f"\n{text}", err=True))
         verdicts.append(verdict := show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0])
         write_junit_if_asked([each.to_json() for each in verdicts])
-        if verdict.valid is False or Cause.INTERRUPTED in verdict.causes:
+        is_new_failure = runs > 1 and verdict.valid is False and not _is_known(verdict, prepared, store)
+        if is_new_failure or Cause.INTERRUPTED in verdict.causes:
             break
         asked = replace(asked, seed=prepared.spec.seed + 1)
-    codes = {each.exit_code for each in verdicts}
-    return next((code for code in (INVALID, UNKNOWN) if code in codes), max(codes))
+    if runs == 1:
+        return verdicts[0].exit_code
+    return _conclude(verdicts, store, json_output=json_output)
+
+
+def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
+    """Return whether a run has failed only for findings that are marked as known."""
+    from ..findings.fingerprint import fingerprints
+    from ..findings.known import Marks
+
+    marks, found = (
+        Marks.of_store(store),
+        fingerprints(prepared.resolved.system.name, verdict.to_json()["violations"]),
+    )
+    findings = [marks.applied_to(fingerprint, prepared.spec.faults) for fingerprint in found]
+    return all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
+
+
+def _conclude(verdicts: list[Verdict], store: Path, *, json_output: bool) -> int:
+    """Print the verdict on several runs, and return its exit code. With `--json` each line stays one run."""
+    from ..conclusion.stored import record_conclusion
+    from ..conclusion.summary import conclude_series
+    from ..report.text import terminal_width
+    from ..report.verdict import headline
+
+    summary = conclude_series(verdicts)
+    record_conclusion(store, summary.to_json())
+    if len(verdicts) > 1 and not json_output:
+        emit("\n".join(["", *headline(summary.to_json(), terminal_width())]))
+    return summary.exit_code
 
 
 def refuse_extra_arguments(system: str, arguments: tuple[str, ...]) -> None:

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from .tally import Tally
 
 SEEDS_NAMED = 5
+LEAST_VALID_SHARE = 0.1
+"""A known bug that fails more of the runs leaves only the mildest ones to pass."""
 FEW_RUNS = 100
 """With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
 
@@ -52,8 +54,15 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             f"{run.seed}: {run.reason}",
             Cause.DID_NOT_SERVE,
         )
+    if len(outages := tally.unexplained_outages) > 1:
+        yield Doubt(
+            f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
+            f"repeated, so it may be a bug that shows only now and then. With seed {outages[0].seed}: "
+            f"{outages[0].reason}",
+            Cause.DID_NOT_SERVE,
+        )
     undecided = {seed: why for seed, why in tally.undecided.items() if OUTAGE_CAUSES.isdisjoint(why.causes)}
-    if undecided and 2 * len(undecided) > tally.runs:
+    if undecided and 2 * len(undecided) > tally.runs - len(tally.findings):
         commonest = undecided[by_reason(undecided)[0][0]]
         yield Doubt(
             f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}", Cause.NOT_DECIDED
@@ -66,6 +75,15 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             example = next(why.reason for why in undecided.values() if cause in why.suspicious)
             sentence = f"{times:,} of {counted} were inconclusive for one reason, which may hide a bug"
             yield Doubt(f"{sentence}: {example}", Cause.NOT_DECIDED)
+
+
+def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
+    """Yield a doubt if known findings have left too few valid runs. A run that failed is no evidence."""
+    if valid < LEAST_VALID_SHARE * (excused + valid):
+        yield Doubt(
+            f"Known findings failed {excused:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
+            "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need."
+        )
 
 
 def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:

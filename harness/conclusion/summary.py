@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from splitbrain.checkers.result import Valid
 
-from ..errors import INVALID, UNKNOWN, VALID
+from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
+from ..verdict import Cause, Verdict
 from .doubts import Doubt, doubts_about
 
 if TYPE_CHECKING:
@@ -25,11 +28,19 @@ class Summary(Struct, frozen=True, kw_only=True):
     runs: int
     doubts: tuple[Doubt, ...] = ()
     interrupted: bool = False
+    valid_runs: int = 0
+    invalid_runs: int = 0
+    has_harness_error: bool = False
+    has_missed_a_bound: bool = False
 
     @property
     def exit_code(self) -> int:
         """The exit code of a command that ends with this verdict."""
-        return VALID if self.valid is True else INVALID if self.valid is False else UNKNOWN
+        if self.valid is False:
+            return INVALID
+        if self.valid is True:
+            return MISSED if self.has_missed_a_bound else VALID
+        return HARNESS if self.has_harness_error else UNKNOWN
 
     def to_json(self, remark: str = "") -> dict[str, Any]:
         """Return the fields that every such command prints with `--json`. `remark` follows the reason."""
@@ -37,9 +48,12 @@ class Summary(Struct, frozen=True, kw_only=True):
             "valid": self.valid,
             "reason": f"{self.reason} {remark}".rstrip(),
             "runs": self.runs,
+            "valid_runs": self.valid_runs,
+            "invalid_runs": self.invalid_runs,
             "doubts": [doubt.sentence for doubt in self.doubts],
             "causes": sorted({doubt.cause.value for doubt in self.doubts}) if self.valid == "unknown" else [],
             "interrupted": self.interrupted,
+            **({"has_missed_a_bound": True} if self.has_missed_a_bound else {}),
         }
 
 
@@ -65,14 +79,56 @@ def conclude(
         unit: what the command calls a run, such as "trial".
     """
     all_doubts = (*leading, *doubts_about(tally, bugs, unit), *doubts)
-    return summary_of(
+    summary = summary_of(
         tally.runs,
-        passed,
+        passed + about_cleared_outages(tally),
         violated if tally.findings else unrepeated_crash(tally),
         all_doubts,
         is_violated=bool(tally.findings or tally.crashes),
         interrupted=tally.interrupted,
     )
+    return replace(summary, valid_runs=tally.valid_runs, invalid_runs=len(tally.findings))
+
+
+def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
+    """Return the verdict on runs of which each has to pass, as those of `run --runs`."""
+    counts, runs = Counter(verdict.valid for verdict in verdicts), len(verdicts)
+    doubts = [
+        Doubt(f"Run {number} of {runs} was UNKNOWN: {verdict.reason}", Cause.NOT_DECIDED)
+        for number, verdict in enumerate(verdicts, 1)
+        if verdict.valid == "unknown"
+    ]
+    missed = sum(verdict.exit_code == MISSED for verdict in verdicts)
+    summary = summary_of(
+        runs,
+        f"No violation in {runs} runs{f', but {missed} missed a bound' if missed else ''}.",
+        f"{counts[False]} of {runs} runs had a violation.",
+        doubts,
+        is_violated=bool(counts[False]),
+        interrupted=any(Cause.INTERRUPTED in verdict.causes for verdict in verdicts),
+    )
+    return replace(
+        summary, valid_runs=counts[True], invalid_runs=counts[False], has_missed_a_bound=bool(missed)
+    )
+
+
+def about_known(runs: int) -> str:
+    """Say how many runs failed only for findings that are marked as known, if any did."""
+    return f"Known findings excuse {runs:,} failed run{'s' * (runs > 1)}." if runs else ""
+
+
+def about_cleared_outages(tally: Tally) -> str:
+    """Return the sentences that a pass owes about outages whose follow-up passed, each after a space."""
+    told = ""
+    cleared = (suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared")
+    if heavy := next((suspicion for suspicion in cleared if suspicion.had_less_load), None):
+        told += (
+            f" A heavy load failed: the run with seed {heavy.run.seed} had an outage at {heavy.run.rate:g} "
+            f"operations a second, and passed only at {heavy.follow_ups[-1].rate:g}."
+        )
+    if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
+        told += f" The run with seed {others[0].seed} had an outage that nothing explains."
+    return told
 
 
 def unrepeated_crash(tally: Tally) -> str:

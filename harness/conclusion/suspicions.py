@@ -3,6 +3,9 @@
 A single run has to excuse an outage that it can't prove. Each such run is a *suspicion*, whatever the excuse
 was. Only a *follow-up* settles it, which repeats its case with enough time for a proof
 (`search/real/follow_up.py`). Other runs that pass say nothing about it, however many there are.
+
+A follow-up that passes shows only that the outage does not come every time. So the verdict still names the
+run. If neither the machine nor the test explains such an outage, and there is a second, there is no pass.
 """
 
 from __future__ import annotations
@@ -18,6 +21,9 @@ if TYPE_CHECKING:
     from ..store.run_journals import RunResult
 
 OUTAGE_CAUSES = frozenset({Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE, Cause.NEVER_CAME_UP})
+EXPLANATIONS = frozenset(
+    {Cause.BUSY_MACHINE, Cause.BEYOND_FAULT_MODEL, Cause.HARNESS_ERROR, Cause.INTERRUPTED}
+)
 OUTAGE_KINDS = frozenset({"LIVE", "UNREADABLE", "UNWRITABLE", "UNHEALTHY", "IDLE"})
 
 
@@ -46,6 +52,17 @@ class Suspicion:
     def latest(self) -> RunResult:
         """The last run that showed the outage."""
         return next(filter(has_outage, reversed(self.follow_ups)), self.run)
+
+    @property
+    def unexplained(self) -> list[RunResult]:
+        """Those of its runs whose outage is not put down to the machine or to the test."""
+        outages = filter(has_outage, (self.run, *self.follow_ups))
+        return [run for run in outages if EXPLANATIONS.isdisjoint(run.causes) and not run.was_overloaded]
+
+    @property
+    def had_less_load(self) -> bool:
+        """Whether it was repeated under less load, so that its own load was never seen to be served."""
+        return any(0 < follow_up.rate < self.run.rate for follow_up in self.follow_ups)
 
     def _is_cleared_by(self, follow_up: RunResult) -> bool:
         """A follow-up may be undecided as the run itself was, for example by a trigger that never fires."""

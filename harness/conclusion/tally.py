@@ -47,6 +47,7 @@ class Tally:
     """The sums over some runs. Runs are told apart by their seeds."""
 
     runs: int = 0
+    valid_runs: int = 0
     findings: list[RunResult] = field(default_factory=list)
     """The runs with a confirmed violation. The kind of the first check is the last of their `kinds`."""
     unrepeated: dict[int, str] = field(default_factory=dict)
@@ -78,6 +79,7 @@ class Tally:
     def add(self, run: RunResult) -> None:
         """Count a run."""
         self.runs += 1
+        self.valid_runs += run.verdict == "valid"
         self.outcomes.update(run.outcomes)
         for f, (tried, succeeded) in run.functions.items():
             self.tried[f] += tried
@@ -94,7 +96,7 @@ class Tally:
         if run.is_follow_up and (suspicion := self.suspicions.get(run.seed)):
             suspicion.follow_ups.append(run)
             if suspicion.state != "open" and run.verdict != "unknown":
-                del self.undecided[run.seed]
+                self.undecided.pop(run.seed, None)
         elif run.repeated and has_outage(run):
             self.suspicions[run.seed] = Suspicion(run)
 
@@ -102,3 +104,9 @@ class Tally:
     def open_suspicions(self) -> list[Suspicion]:
         """The outages that are neither proved nor cleared."""
         return [suspicion for suspicion in self.suspicions.values() if suspicion.state == "open"]
+
+    @property
+    def unexplained_outages(self) -> list[RunResult]:
+        """The runs with an outage that nothing explains, although a follow-up has passed."""
+        cleared = (suspicion for suspicion in self.suspicions.values() if suspicion.state == "cleared")
+        return [run for suspicion in cleared for run in suspicion.unexplained]

@@ -11,7 +11,7 @@ import shlex
 from typing import TYPE_CHECKING, Any
 
 from ..conclusion.doubts import Doubt
-from ..conclusion.summary import Summary, conclude
+from ..conclusion.summary import Summary, about_known, conclude
 from ..conclusion.tally import by_reason
 from ..faults.base import not_promised
 from ..faults.targets import split_aim
@@ -36,7 +36,9 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
     space = search.task.space()
     beyond = not_promised(space.described, [split_aim(name)[0] for name in space.faults])
     return {
-        **conclude_search(search).to_json(beyond),
+        **conclude_search(search).to_json(
+            f"{about_known(sum(map(search.is_known, search.findings)))} {beyond}".strip()
+        ),
         "system": search.task.system,
         "bugs": list(search.task.bugs),
         "first_seed": search.first,

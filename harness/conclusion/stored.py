@@ -1,0 +1,85 @@
+"""Keeps the doubts of a command that failed, so that a known finding never covers one.
+
+An exit code of 1 says nothing of an open outage beside the violation. So a command that makes many runs and
+fails appends a line to `STORE/conclusions.jsonl`, from which `splitbrain findings excuse` concludes again.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Literal
+
+from msgspec import DecodeError, Struct, convert
+from msgspec.json import decode, encode
+from msgspec.structs import replace
+
+from ..errors import UsageError, writing
+from .doubts import Doubt, doubts_about_excused
+from .summary import Summary, summary_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from ..findings.catalog import Finding
+
+CONCLUSIONS = "conclusions.jsonl"
+
+
+class _Conclusion(Struct, frozen=True, kw_only=True):
+    """Some fields of `Summary.to_json`, and when the command ended."""
+
+    version: Literal[1] = 1
+    ended: str
+    valid_runs: int = 0
+    invalid_runs: int = 0
+    doubts: tuple[str, ...] = ()
+    has_missed_a_bound: bool = False
+
+
+def record_conclusion(store: Path, verdict: Mapping[str, Any]) -> None:
+    """Keep the verdict on many runs if it is invalid. Raises UsageError if the store can't be written."""
+    if verdict["valid"] is not False:
+        return
+    line = convert({**verdict, "version": 1, "ended": datetime.now(UTC).isoformat()}, _Conclusion)
+    with writing(f"The store {store}"):
+        store.mkdir(parents=True, exist_ok=True)
+        with (store / CONCLUSIONS).open("ab", buffering=0) as file:
+            file.write(encode(line) + b"\n")
+
+
+def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary:
+    """Return the verdict on the commands that have failed `since` a time, given the findings `shown` since.
+
+    A single run stores no conclusion. It has no other runs that could pass, and is simply excused.
+
+    Raises:
+        UsageError: the file of conclusions is damaged.
+    """
+    conclusions = [conclusion for conclusion in _read(store / CONCLUSIONS) if conclusion.ended >= since]
+    doubts: list[Doubt] = []
+    for conclusion in conclusions:
+        doubts += map(Doubt, conclusion.doubts)
+        doubts += doubts_about_excused(conclusion.invalid_runs, conclusion.valid_runs)
+    excused = sum(conclusion.invalid_runs for conclusion in conclusions)
+    valid = sum(conclusion.valid_runs for conclusion in conclusions)
+    counted = f" Of the runs, {excused:,} failed and {valid:,} passed." if excused else ""
+    summary = summary_of(
+        excused + valid,
+        f"Every failure is of a known finding, and is excused.{counted}",
+        "The test failed, and not only for known findings.",
+        doubts,
+        is_violated=not shown or any(finding.state != "known" for finding in shown),
+        interrupted=False,
+    )
+    return replace(
+        summary, has_missed_a_bound=any(conclusion.has_missed_a_bound for conclusion in conclusions)
+    )
+
+
+def _read(path: Path) -> Iterator[_Conclusion]:
+    for number, line in enumerate(path.read_bytes().splitlines() if path.exists() else (), 1):
+        try:
+            yield decode(line, type=_Conclusion)
+        except DecodeError as error:
+            raise UsageError(f"{path}, line {number}, is damaged ({error}); delete that line.") from error

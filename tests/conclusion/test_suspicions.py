@@ -1,0 +1,30 @@
+"""What a follow-up that passes does, and does not, say about an outage."""
+
+import pytest
+
+from splitbrain.conclusion.summary import conclude
+from splitbrain.conclusion.tally import Tally
+from splitbrain.store.run_journals import RunResult
+
+
+def repeated(seed, rate=60, **outage):
+    """Return a run with an outage, and its follow-up, which passes."""
+    shared = {"system": "db", "started": "", "seed": seed}
+    return [
+        RunResult(**shared, verdict="unknown", rate=rate, **{"causes": ("did-not-serve",), **outage}),
+        RunResult(**shared, verdict="valid", rate=60, is_follow_up=True),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("second", "valid"),
+    [({}, "unknown"), ({"was_overloaded": True}, True), ({"causes": ("did-not-serve", "interrupted")}, True)],
+)
+def test_an_outage_that_nothing_explains_is_named_and_a_second_one_is_no_pass(second, valid):
+    summary = conclude(Tally.of([*repeated(1), *repeated(2, **second)]))
+    assert (summary.valid, "had an outage that nothing explains" in summary.reason) == (valid, True)
+
+
+def test_a_pass_under_less_load_says_that_the_heavy_load_failed():
+    assert "A heavy load failed" in conclude(Tally.of(repeated(1, rate=600))).reason
+    assert "heavy" not in conclude(Tally.of(repeated(1))).reason
