@@ -27,7 +27,8 @@ from msgspec import structs
 from splitbrain.backends.sim.environment import USUAL
 from splitbrain.plugins import registry
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.search.real.random_cases import case_of
+from splitbrain.search.real.progress import Progress
+from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.runs import write_plan
 from splitbrain.search.real.space import open_space
 from splitbrain.simulation.check_case import assess
@@ -72,8 +73,9 @@ def on_processes(system: str, bug: str, options: argparse.Namespace, folder: str
 def in_simulation(system: str, bug: str, options: argparse.Namespace, folder: str) -> str | None:
     """Return how the bug was found, or None."""
     space = open_space(RunOptions(system, on="local", bugs=(bug,)))
+    source = RandomCases(space, options.seed, Progress())
     for seed in range(options.seed, options.seed + options.cases):
-        case = case_of(space, seed, float("inf"))
+        case = source.next_case(float("inf"), may_be_heavy=True)
         if "settings" in options.without:
             case = replace(case, settings={})
         plan = case.plan(space)

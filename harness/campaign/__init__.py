@@ -11,9 +11,9 @@ finding takes:
 A real finding is replayed only if a test of the file has its code, backend, hosts, endpoints and commands.
 With `--cluster`, replays run on your own machine.
 
-The store keeps up to 100 failing runs of each finding, three more each night, and the first passing run of
-each real test. `splitbrain runs prune --older-than 14d` removes old passing runs, and reduces the journals of
-old campaigns to counts.
+The store keeps up to 100 failing simulated runs of each finding, and three more each night. Of each slice of
+a real test it keeps what `explore` would: three runs of each finding, each outage, and one pass. `splitbrain
+runs prune --older-than 14d` removes old passing runs, and reduces the journals of old campaigns to counts.
 
 `summary.json` has what `--json` prints; `campaign.json` the campaign file, the first seed, the systems'
 revisions, and the name of the campaign `before`. `changes/SYSTEM.diff` is the difference of a system's source

@@ -22,8 +22,9 @@ from .bounds import ALLOWED_MISS_SHARE, Bound, evidence_of_change, evidence_of_m
 from .journal import read_runs
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
+    from ..store.run_journals import RunResult
     from .execute import Campaign
     from .plan import Test
 
@@ -39,7 +40,7 @@ class _File(Struct, frozen=True):
     tests: Baseline
 
 
-def judge_bounds(campaign: Campaign) -> list[dict[str, Any]]:
+def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) -> list[dict[str, Any]]:
     """Return each bound of each test, and whether it was missed.
 
     All bounds share the rate of false alarms, so it holds for the campaign as a whole.
@@ -52,7 +53,7 @@ def judge_bounds(campaign: Campaign) -> list[dict[str, Any]]:
     ]
     if not pairs:
         return []
-    baseline, measured = read_baseline(campaign.baseline), _measured(campaign)
+    baseline, measured = read_baseline(campaign.baseline), _measured(campaign, runs)
     enough = len(pairs) / campaign.plan.false_alarms
     return [
         _judge(campaign.tests[place], bound, measured[place, bound.measurement], baseline, enough)
@@ -100,10 +101,12 @@ def name_of(test: Test) -> str:
     return " ".join([Path(system).name, *rest])
 
 
-def _measured(campaign: Campaign) -> dict[tuple[int, str], list[float | None]]:
+def _measured(
+    campaign: Campaign, runs: Iterable[RunResult] | None
+) -> dict[tuple[int, str], list[float | None]]:
     """Return the measurements in time order, by index of the test and name of the measurement."""
     found: dict[tuple[int, str], list[float | None]] = defaultdict(list)
-    for run in read_runs(campaign.folder):
+    for run in read_runs(campaign.folder) if runs is None else runs:
         for measurement, value in run.measured.items():
             found[run.number % len(campaign.tests), measurement].append(value)
     return found
@@ -116,9 +119,9 @@ def read_baseline(path: Path) -> Baseline:
     return from_json(_File, load_json(path, "The baseline"), f"The baseline {path}").tests
 
 
-def keep_baseline(campaign: Campaign, *, renew: bool) -> bool:
+def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *, renew: bool) -> bool:
     """Write baselines for tests that have none, or with `renew` for all. Return whether any were."""
-    measured = _measured(campaign)
+    measured = _measured(campaign, runs)
     before = {} if renew else read_baseline(campaign.baseline)
     new: Baseline = {}
     for place, test in enumerate(campaign.tests):

@@ -1,8 +1,9 @@
 """Executes runs on the workers of a Dask cluster (https://distributed.dask.org).
 
-Each worker has one batch of simulated runs at a time. For real runs, whose latencies are measured, each host
-has one at a time. The runs of a lost worker are reassigned, and a worker that joins gets new ones. Without
-any worker, or without the scheduler, the campaign waits for a while and then stops so that it can be resumed.
+Each worker has one batch of simulated runs at a time. For real runs each host has one slice of a search at a
+time, whose runs are fetched as they end. The other runs of a lost worker are reassigned, and a worker that
+joins gets new ones. Without any worker, or without the scheduler, the campaign waits for a while and then
+stops so that it can be resumed.
 
 Run directories come back zipped, so the machines need no shared disk. They do need the same version of
 splitbrain, and the files that the plan names at the same paths.
@@ -12,27 +13,24 @@ from __future__ import annotations
 
 import io
 import logging
-import shutil
-import tempfile
 import zipfile
 from asyncio import CancelledError
 from collections import Counter, deque
 from contextlib import suppress
-from dataclasses import replace
-from functools import cache
 from itertools import islice
 from pathlib import Path
 from queue import SimpleQueue
-from socket import gethostname
-from threading import Lock, Thread
+from threading import Thread
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any
+from uuid import uuid4
 
 import msgspec
 
 from ..errors import UsageError
 from ..report.text import plural
-from .code import code_digest
+from ..search.real.records import moved
+from .worker import Done, carry_out, code_of, finished_runs, run_slice, stop_slice
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator
@@ -40,7 +38,7 @@ if TYPE_CHECKING:
     from distributed import Client, Future
 
     from ..store.run_journals import RunResult
-    from .plan import Test
+    from .real import Report, Slice
     from .runs import Runs
 
 RUNS_PER_BATCH = 8
@@ -49,6 +47,7 @@ POLL_SECONDS = 1.0
 """Seconds between polls of the worker list."""
 MAX_LOST_WORKERS = 3
 """Number of workers that a run may lose before it counts as the cause."""
+LOST = f"{MAX_LOST_WORKERS} Dask workers in turn were lost during this run."
 FIRST_WORKER_SECONDS = 30
 """Seconds to wait for the first worker."""
 RECONNECT_SECONDS = 60.0
@@ -92,6 +91,8 @@ class DaskCluster:
         self._runs, self._address, self._code = runs, address, code_of(runs.tests)
         self._wait, self._tell = wait, tell
         self._client: Client | None = None
+        self._slices: list[_SliceTask] = []
+        self._lost_slices: Counter[int] = Counter()
         try:
             workers = self._await_workers(FIRST_WORKER_SECONDS)
         except ValueError as error:
@@ -106,14 +107,73 @@ class DaskCluster:
 
     def simulated(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield simulated runs as they end. Raises ClusterLostError."""
-        return self._carry_out(numbers, list, RUNS_PER_BATCH)
+        rest, again = iter(numbers), deque[int]()
+        lost: Counter[int] = Counter()
+        busy: dict[str, tuple[_Task, list[int]]] = {}
+        while True:
+            workers = self._workers()
+            for worker in (worker for worker in workers if worker not in busy):
+                # Retry the runs of a lost worker one by one, since one of them may be the cause.
+                if given := [again.popleft()] if again else [*islice(rest, RUNS_PER_BATCH)]:
+                    busy[worker] = (
+                        _Task(self._client, worker, carry_out, self._runs, self._code, given),
+                        given,
+                    )
+            if not busy and not again:
+                return
+            _wait_for_any([task for task, _ in busy.values()])
+            for worker, (task, given) in [*busy.items()]:
+                if self._goes_on(task, workers):
+                    continue
+                del busy[worker]
+                if (done := task.result()) is not None:
+                    yield from map(self._unpack, done)
+                    continue
+                lost.update(given)
+                again += [number for number in given if lost[number] < MAX_LOST_WORKERS]
+                yield from (
+                    self._runs.begun(number, LOST) for number in given if lost[number] == MAX_LOST_WORKERS
+                )
 
-    def real(self, numbers: Iterable[int]) -> Iterator[RunResult]:
-        """Yield real runs as they end. Raises ClusterLostError."""
-        return self._carry_out(numbers, _one_a_host, 1)
+    def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
+        """Run a slice on each host, and yield each that has ended or was lost. Raises ClusterLostError."""
+        rest = iter(slices)
+        while True:
+            workers = self._workers()
+            busy = {_host_of(task.worker) for task in self._slices}
+            idle = [worker for worker in _one_a_host(workers) if _host_of(worker) not in busy]
+            for worker, piece in zip(idle, rest, strict=False):
+                self._slices.append(_SliceTask(self._client, worker, self._runs, self._code, piece))
+            if not self._slices:
+                return
+            _wait_for_any(self._slices)
+            for task in list(self._slices):
+                goes_on = self._goes_on(task, workers)
+                for done in task.new_runs() if goes_on else self._last_runs(task):
+                    report(self._unpack(done))
+                if not goes_on:
+                    self._slices.remove(task)
+                    yield task.piece
+
+    def _last_runs(self, task: _SliceTask) -> list[Done]:
+        """Return the rest of a slice that is over. One that keeps losing its worker gets a failed run."""
+        if (done := task.result()) is not None:
+            return done[task.fetched :]
+        number = task.piece.number
+        self._lost_slices[number] += not task.fetched
+        return (
+            [Done(self._runs.begun(number, LOST), b"")]
+            if self._lost_slices[number] >= MAX_LOST_WORKERS
+            else []
+        )
+
+    def _goes_on(self, task: _Task, workers: Collection[str]) -> bool:
+        return task.is_pending and task.client is self._client and task.worker in workers
 
     def close(self) -> None:
         """Disconnect, abandoning any runs in progress."""
+        for task in self._slices:
+            task.stop()
         client, self._client = self._client, None
         if client is not None:
             with suppress(Exception):  # a client that is closed while it reconnects raises all sorts
@@ -159,45 +219,15 @@ class DaskCluster:
         self._tell(f"Continuing with {plural(len(workers), 'worker')}.")
         return workers
 
-    def _carry_out(
-        self, numbers: Iterable[int], choose: Callable[[list[str]], list[str]], most: int
-    ) -> Iterator[RunResult]:
-        rest, again = iter(numbers), deque[int]()
-        lost: Counter[int] = Counter()
-        busy: dict[str, _Task] = {}
-        while True:
-            workers = self._workers()
-            for worker in choose(workers):
-                # Retry the runs of a lost worker one by one, since one of them may be the cause.
-                given = [] if worker in busy else [again.popleft()] if again else [*islice(rest, most)]
-                if given:
-                    busy[worker] = _Task(self._client, worker, self._runs, self._code, given)
-            if not busy and not again:
-                return
-            _wait_for_any(busy.values())
-            for worker, task in [*busy.items()]:
-                if task.is_pending and task.client is self._client and worker in workers:
-                    continue
-                del busy[worker]
-                if (done := task.result()) is not None:
-                    yield from map(self._unpack, done)
-                    continue
-                lost.update(task.numbers)
-                again += [number for number in task.numbers if lost[number] < MAX_LOST_WORKERS]
-                for number in task.numbers:
-                    if lost[number] == MAX_LOST_WORKERS:
-                        why = f"{MAX_LOST_WORKERS} Dask workers in turn were lost during this run."
-                        yield self._runs.begun(number, why)
-
     def _unpack(self, done: Done) -> RunResult:
         """Return the run, after extracting its directory on this machine if it is kept."""
-        if not done.files:
+        if done.run.where is None:
             return done.run
-        folder = self._runs.work / f"{done.run.number}"
-        shutil.rmtree(folder, ignore_errors=True)
+        there, folder = Path(done.run.where), self._runs.scratch(done.run.number)
         with zipfile.ZipFile(io.BytesIO(done.files)) as packed:
             packed.extractall(folder)
-        return msgspec.structs.replace(done.run, where=str(folder / (done.run.where or "")))
+        here = folder / there.parent.name / there.name
+        return msgspec.structs.replace(moved(done.run, there, here), where=str(here))
 
 
 def _connect(address: str, seconds: float) -> Client:
@@ -220,20 +250,26 @@ def _connect(address: str, seconds: float) -> Client:
 
 
 def _one_a_host(workers: Iterable[str]) -> list[str]:
+    return sorted({_host_of(worker): worker for worker in workers}.values())
+
+
+def _host_of(worker: str) -> str:
     from distributed.comm.addressing import get_address_host
 
-    return sorted({get_address_host(worker): worker for worker in workers}.values())
+    return get_address_host(worker)
 
 
 class _Task:
     """Runs that one worker was given. No method waits without a limit, whatever happens to the cluster."""
 
-    def __init__(self, client: Client | None, worker: str, runs: Runs, code: str, numbers: list[int]) -> None:
+    def __init__(
+        self, client: Client | None, worker: str, work: Callable[..., list[Done]], *arguments: object
+    ) -> None:
         assert client is not None
-        self.client, self.numbers = client, numbers
+        self.client, self.worker = client, worker
         self.future: Future[list[Done]] | None = None
         try:
-            self.future = client.submit(carry_out, runs, code, numbers, workers=[worker], pure=False)
+            self.future = client.submit(work, *arguments, workers=[worker], pure=False)
         except Exception:
             if client.status == "running":
                 raise
@@ -261,6 +297,32 @@ class _Task:
         return done
 
 
+class _SliceTask(_Task):
+    """A slice on a worker. Its runs are fetched as they end, so that a lost worker takes none along."""
+
+    def __init__(self, client: Client | None, worker: str, runs: Runs, code: str, piece: Slice) -> None:
+        self.piece, self.fetched, self._ticket = piece, 0, uuid4().hex
+        super().__init__(client, worker, run_slice, runs, code, piece, self._ticket)
+
+    def new_runs(self) -> list[Done]:
+        """Return the runs that have ended since the last call."""
+        done: list[Done] = self._call(TRANSFER_SECONDS, finished_runs, self.fetched) or []
+        self.fetched += len(done)
+        return done
+
+    def stop(self) -> None:
+        self._call(POLL_SECONDS, stop_slice)
+
+    def _call(self, seconds: float, function: Callable[..., Any], *arguments: object) -> Any:
+        """Call a function beside the slice. If that fails, the next look at the cluster finds out why."""
+        with suppress(Exception, CancelledError):
+            answers = self.client.run(
+                function, self._ticket, *arguments, workers=[self.worker], callback_timeout=seconds
+            )
+            return answers[self.worker]
+        return None
+
+
 def _wait_for_any(tasks: Collection[_Task]) -> None:
     """Wait until one of the tasks is over, or it is time to look at the cluster again."""
     from distributed import wait
@@ -268,61 +330,3 @@ def _wait_for_any(tasks: Collection[_Task]) -> None:
     if all(task.is_pending for task in tasks):
         with suppress(Exception, CancelledError):  # timeout or disconnect; the next poll finds out
             wait([task.future for task in tasks], POLL_SECONDS, "FIRST_COMPLETED")
-
-
-class Done(NamedTuple):
-    """A finished run. `where` is the path of its directory within the zipped files."""
-
-    run: RunResult
-    files: bytes
-
-
-# What follows runs on the workers.
-
-SIMULATION_LOCK = Lock()
-"""A worker with several threads gains nothing by simulating in all of them."""
-
-
-def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
-    """Carry out runs on this worker.
-
-    Raises:
-        UsageError: it has other code than the machine that asks.
-    """
-    with SIMULATION_LOCK:
-        if _code_here(runs.tests) != code:
-            raise UsageError(
-                f"The worker {gethostname()} has another version of splitbrain, or of a file that the "
-                "campaign names; give all machines the same."
-            )
-        with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
-            here = replace(runs, work=Path(folder))
-            return [_carried_out(here, number) for number in numbers]
-
-
-def _carried_out(runs: Runs, number: int) -> Done:
-    try:
-        return _packed(runs.carry_out(number), runs.work)
-    except Exception as error:  # noqa: BLE001  any error becomes a line of the journal
-        return Done(runs.begun(number, f"{type(error).__name__}: {error}"), b"")
-
-
-def _packed(run: RunResult, work: Path) -> Done:
-    if run.where is None:
-        return Done(run, b"")
-    place = Path(run.where).relative_to(work)
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
-        for path in Path(run.where).rglob("*"):
-            packed.write(path, path.relative_to(work))
-    return Done(msgspec.structs.replace(run, where=str(place)), buffer.getvalue())
-
-
-def code_of(tests: Iterable[Test]) -> str:
-    """Return a digest of all code that runs are made of: this package, and the files that tests name."""
-    named = {word for test in tests for word in (test.system, test.workload, *(test.faults or ())) if word}
-    named |= {promise for test in tests for promise in test.promises}
-    return code_digest(Path(word.rpartition(":")[0]) for word in named if "/" in word)
-
-
-_code_here = cache(code_of)

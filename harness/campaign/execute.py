@@ -12,27 +12,33 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from ..compat.findings import current_id
 from ..compat.guided import remark_on_guided_campaign
 from ..errors import HostsAwayError
 from ..plugins import registry
 from ..plugins.revisions import revision_of
+from ..runner.run import FAILED_START
+from ..search.known_bugs import marks_for_search
+from ..search.real.records import keep_failed_start, moved
 from ..store.directory import RunDirectory
 from ..store.index import Index, Query
 from ..support.typed_json import load_text
+from .absent_hosts import HOST_WAIT_SECONDS, HostLostError, Outages
 from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
-from .outages import HOST_WAIT_SECONDS, HostLostError, Outages
 from .plan import CampaignPlan, Test, read_plan
+from .real import Searches
 from .record import CampaignRecord, has_ended, last_campaign_of, path_from_store, read_record, write_record
 from .retests import Tried, due_retests, replay_finding
 from .runs import Runs
 from .schedule import Schedule
 from .this_machine import ThisMachine
+from .totals import Totals
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable
 
     from ..store.run_journals import RunResult
 
@@ -117,6 +123,8 @@ def conduct(
     cluster_wait: float = RECONNECT_SECONDS,
     host_wait: float = HOST_WAIT_SECONDS,
     tell: Callable[[str], object] = lambda _: None,
+    searches: Searches | None = None,
+    totals: Totals | None = None,
 ) -> Schedule:
     """Replay the open findings, and execute the remaining runs. After an interrupt it can resume.
 
@@ -130,29 +138,40 @@ def conduct(
         cluster_wait: seconds to wait for a lost scheduler or last worker, before stopping cleanly.
         host_wait: the same for a host of a real run.
         tell: gets a message for each replay, and when the cluster or a host is lost.
+        searches: makes the real runs on this machine.
+        totals: gets all runs of the journal, old and new.
 
     Raises:
         UsageError: its folder can't be written, or another process is running it.
         UndecidedError: the disk is full.
     """
-    record, folder = campaign.record, campaign.folder
-    runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK)
+    record, folder, totals = campaign.record, campaign.folder, totals or Totals(campaign)
     with CampaignJournal(folder) as journal:
         if not campaign.goes_on:
             _begin(campaign)
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
+        known = {current_id(entry.finding): entry.until for entry in campaign.plan.known if entry.finding}
+        marks = marks_for_search(campaign.store, known, before=record.started)
+        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks)
         outages = Outages(folder, host_wait, tell)
         with closing(
-            DaskCluster(runs, cluster, cluster_wait, tell) if cluster is not None else ThisMachine(runs, jobs)
+            DaskCluster(runs, cluster, cluster_wait, tell)
+            if cluster is not None
+            else ThisMachine(runs, jobs, searches or Searches())
         ) as machines:
-            schedule = _schedule(campaign, machines)
+            schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
+            for run in read_runs(folder):
+                schedule.over(run, before=True)
+                totals.add(run)
+            journal.listener = totals.add
             try:
                 _replay_findings(campaign, outages, tell)
-                schedule = _schedule(campaign, machines)  # replays don't count towards its time
+                schedule.start_clock()  # replays don't count towards its time
                 progress(schedule, None)
-                for run in _carry_out(campaign, schedule, machines, journal, outages):
-                    progress(schedule, run)
+                _carry_out(
+                    campaign, schedule, machines, journal, outages, failed=totals.failing, progress=progress
+                )
             except KeyboardInterrupt:
                 schedule.stopped = True
             except (ClusterLostError, HostLostError) as error:
@@ -169,13 +188,6 @@ def _begin(campaign: Campaign) -> None:
         inherit(before, folder, campaign.store, record.started)
     keep_record(campaign)
     keep_changes({test.system for test in campaign.tests if not test.canary}, folder, before)
-
-
-def _schedule(campaign: Campaign, machines: DaskCluster | ThisMachine) -> Schedule:
-    schedule = Schedule(campaign.tests, campaign.plan, machines.cores, machines.machines, monotonic)
-    for run in read_runs(campaign.folder):
-        schedule.over(run, before=True)
-    return schedule
 
 
 def _replay_findings(campaign: Campaign, outages: Outages, tell: Callable[[str], object]) -> None:
@@ -199,24 +211,34 @@ def _carry_out(
     machines: DaskCluster | ThisMachine,
     journal: CampaignJournal,
     outages: Outages,
-) -> Iterator[RunResult]:
-    """Make the remaining runs, and yield each once it is on record."""
+    *,
+    failed: Iterable[RunResult],
+    progress: Callable[[Schedule, RunResult], object],
+) -> None:
+    """Make the remaining runs, after those that have `failed` so far. `progress` gets each of them."""
     kept = _kept_on_earlier_nights(campaign.store)
-    kept.update(finding for run in read_runs(campaign.folder) for finding in run.findings)
+    kept.update(finding for run in failed for finding in run.findings)
+
+    def report(done: RunResult) -> Path | None:
+        test = campaign.tests[schedule.test_of(done.number)]
+        if test.hosts and outages.spoiled(done, [host.name for host in test.hosts]):
+            return None
+        kept.update(done.findings)
+        rarest = min((kept[finding] for finding in done.findings), default=0)
+        # A search keeps only a few real runs of each finding by itself.
+        often = test.shares_machine and rarest > MAX_RUNS_KEPT_PER_FINDING
+        run = keep(campaign, done, often=often, record=journal.append)
+        schedule.over(run)
+        progress(schedule, run)
+        return campaign.store / run.where if run.where else None
+
     while (simulated := schedule.turn()) is not None:
-        carry_out = machines.simulated if simulated else machines.real
-        for done in carry_out(schedule.numbers(simulated=simulated)):
-            hosts = [host.name for host in campaign.tests[schedule.test_of(done.number)].hosts]
-            if hosts and outages.spoiled(done, hosts):
-                schedule.give_back(done.number)
-                if done.where:
-                    shutil.rmtree(done.where, ignore_errors=True)
-                continue
-            kept.update(done.findings)
-            rarest = min((kept[finding] for finding in done.findings), default=0)
-            run = keep(campaign, done, often=rarest > MAX_RUNS_KEPT_PER_FINDING, record=journal.append)
-            schedule.over(run)
-            yield run
+        if simulated:
+            for done in machines.simulated(schedule.numbers()):
+                report(done)
+        else:
+            for piece in machines.real(schedule.slices(), report):
+                schedule.slice_over(piece)
 
 
 def _kept_on_earlier_nights(store: Path) -> Counter[str]:
@@ -235,7 +257,12 @@ def keep(
 
     `record` gets the result before that, so that a kill can't leave a failure that is on no record.
     """
+    if run.where and Path(run.where).name == FAILED_START:
+        logs = campaign.folder / f"{FAILED_START}-{run.number}"
+        run = replace(keep_failed_start(run, Path(run.where), logs), where=None)
     kept = replace(run, where=None if run.where is None or often else place_of(campaign.folder, run))
+    if run.where and kept.where:
+        kept = moved(kept, Path(run.where), campaign.store / kept.where)
     record(kept)
     if run.where and kept.where:
         move_to(RunDirectory(Path(run.where)), campaign.store, kept.where)

@@ -5,7 +5,7 @@ STORE/campaigns/NAME/
     runs.jsonl      one `RunResult` a line, appended when the run ends (`journal_file.py`)
     summary.txt, summary.json, junit.xml, report.html   the results
     sources/, changes/   the systems' code, and what has changed in it since the night before (`changes.py`)
-    outages.json    when hosts were away (`outages.py`)
+    outages.json    when hosts were away (`absent_hosts.py`)
     work/           directories of runs in progress (`leftovers.py`)
 """
 
@@ -22,7 +22,7 @@ from ..support.typed_json import from_json, replace_file
 from .journal_file import JournalFile, read_lines
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 VERSION = 1
@@ -37,12 +37,15 @@ class CampaignJournal(JournalFile):
     def __init__(self, folder: Path) -> None:
         super().__init__(folder / RUNS, "version", VERSION)
         self._first: dict[int, int] = {}
+        self.listener: Callable[[RunResult], object] = lambda _: None
+        """It gets each run that is appended."""
 
     def append(self, run: RunResult) -> None:
         """Record a finished run. Raises UndecidedError if the disk is full."""
         new = tuple(each for each in run.states if run.number <= self._first.get(each, run.number))
         self._first.update(dict.fromkeys(new, run.number))
         self.write(msgspec.structs.replace(run, states=new))
+        self.listener(run)
 
 
 def read_runs(folder: Path) -> Iterator[RunResult]:
@@ -53,7 +56,10 @@ def read_runs(folder: Path) -> Iterator[RunResult]:
     """
     for place, document in read_lines(folder / RUNS):
         version_of(document, VERSION, place)
-        run = from_json(RunResult, document, f"{place} is damaged")
+        try:
+            run = msgspec.convert(document, RunResult)
+        except msgspec.ValidationError:  # the slow way says what is wrong
+            run = from_json(RunResult, document, f"{place} is damaged")
         if run.number < 0:
             raise UsageError(f"{place} is damaged: it has no `number`.")
         yield run

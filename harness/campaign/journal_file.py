@@ -20,6 +20,18 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+_OPEN: set[int] = set()
+"""The descriptors of this process's journals."""
+
+
+def _close_in_fork() -> None:
+    """A forked run may outlive a campaign that was killed. With the lock, it would keep it from resuming."""
+    while _OPEN:
+        os.close(_OPEN.pop())
+
+
+os.register_at_fork(after_in_child=_close_in_fork)
+
 
 class JournalFile:
     """A journal, open for appending and locked against other processes. Each line begins with `tag: value`.
@@ -46,11 +58,13 @@ class JournalFile:
             os.close(self._file)
             raise UsageError(f"{path} was not written by this command; name another file, or remove it.")
         drop_torn_line(self._file)
+        _OPEN.add(self._file)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_exception: object) -> None:
+        _OPEN.discard(self._file)
         os.close(self._file)
 
     def write(self, record: msgspec.Struct) -> None:

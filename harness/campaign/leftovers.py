@@ -8,6 +8,7 @@ a failed run is either in `work` or on record, and doing all this again changes 
 from __future__ import annotations
 
 import shutil
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -33,7 +34,8 @@ WORK = "work"
 
 def place_of(campaign: Path, run: RunResult) -> str:
     """Return where in the store a campaign keeps a run."""
-    return f"{run.system}/{campaign.name}-{run.number}-seed-{run.seed}"
+    again = f"-again-{datetime.fromisoformat(run.started):%H-%M-%S}" if run.is_follow_up else ""
+    return f"{run.system}/{campaign.name}-{run.number}{again}-seed-{run.seed}"
 
 
 def move_to(directory: RunDirectory, store: Path, where: str) -> None:
@@ -74,6 +76,7 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
                 seed=record.spec.seed,
                 revision=record.revision,
                 started=record.started,
+                is_follow_up=run is not None,
             )
             run = _with_findings(begun, verdict)
             if name.isdecimal():

@@ -51,7 +51,7 @@ from ..spec.members import as_typed
 from ..spec.options import OPTIONS, flag_of, with_settings
 from ..spec.workload_options import TAKES
 from ..support.durations import seconds_in
-from ..support.server_settings import SKIP_IDLE
+from ..support.server_settings import SKIP_IDLE, names_running_system
 from ..support.typed_json import Count, MisfitError, Positive, check_values, from_json, load_text, parse_toml
 from .bounds import read_bound
 from .toml_places import locate
@@ -104,6 +104,8 @@ class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, ren
     bug: Choices | None = None
     nodes: Positive | str | None = None
     promise: Several = ()
+    properties: Several = field(default=(), name="property")
+    """Another name of `promise`, as on the command line."""
     hosts: Several = ()
     bounds: Several = ()
     weight: More = 1.0
@@ -117,6 +119,13 @@ class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, ren
     check: str | None = None
     recovery: Annotated[float, Meta(gt=0, le=TIME.most)] | None = None
     accept: Several = ()
+    image: str | None = None
+    program: str | None = None
+    upgrade_to: str | None = None
+    disk: str | None = None
+    spare: Several = ()
+    without: Several = ()
+    jobs: Positive | None = None
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -150,7 +159,7 @@ class CampaignPlan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
     """The allowed share of campaigns that report a kept bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
-    """Processor seconds for making the replay of each finding smaller, once all runs are over."""
+    """Processor seconds for shrinking each finding in the end. A real one gets four times that."""
     tests: Annotated[tuple[Entry, ...], Meta(min_length=1)]
     known: tuple[Known, ...] = ()
     canary: tuple[Canary, ...] = ()
@@ -179,6 +188,24 @@ class Test(Struct, frozen=True, kw_only=True):
     """The path of a fault plan."""
     workload_options: tuple[str, ...] = ()
     """As after --workload-option."""
+    jobs: int | None = None
+    """How many of its clusters run at once."""
+
+    @property
+    def is_of_running_system(self) -> bool:
+        return names_running_system(self.settings)
+
+    @property
+    def is_searched(self) -> bool:
+        """Whether its real runs may vary as those of `explore` do. Bounds compare runs with each other."""
+        return not (self.bounds or self.plan or self.canary or self.is_of_running_system)
+
+    @property
+    def has_usual_runs(self) -> bool:
+        """Whether it asks for real runs that only `splitbrain run` makes, such as those of some length."""
+        has_plan_of_bug = bool(self.bugs) and self.faults is None
+        is_timed = not {"time_limit", "fault_interval"}.isdisjoint(dict(self.numbers))
+        return has_plan_of_bug or is_timed or not self.is_searched
 
     @property
     def time_limit(self) -> float | None:
@@ -216,7 +243,7 @@ OPTION = re.compile(r"--([a-z][a-z-]+)")
 COMBINED = ("system", "on", "bug", "workload", "faults")
 """The keys of an entry that may have several values, in the order in which they are validated."""
 
-REAL_ONLY = ("plan", "bounds", "hosts", *(flag_of(name).removeprefix("--") for name in NUMBERS))
+REAL_ONLY = ("plan", "bounds", "hosts", "jobs", *(flag_of(name).removeprefix("--") for name in NUMBERS))
 """The keys of an entry that apply only to real runs."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
@@ -411,8 +438,9 @@ class _Reader:
                 at = () if isinstance(entry.on, str) else (place,)
                 sentence = f"there is no backend {on!r}; known are {', '.join(BACKENDS)}."
                 raise self.mistake(sentence, ("tests", number, "on", *at))
-        with self._at("tests", number, "promise"):
-            promises = find_promises([self._beside(each) for each in _several(entry.promise)])
+        with self._at("tests", number, "property" if entry.properties else "promise"):
+            names = (*_several(entry.promise), *_several(entry.properties))
+            promises = find_promises([self._beside(name) for name in names])
         with self._at("tests", number, "hosts"):
             hosts = tuple(host for each in _several(entry.hosts) for host in self._hosts(each))
         with self._at("tests", number, "bounds"):
@@ -427,6 +455,12 @@ class _Reader:
                 "check": entry.check,
                 "recovery": entry.recovery,
                 "accept": entry.accept,
+                "image": entry.image,
+                "program": self._program(entry.program),
+                "upgrade_to": self._program(entry.upgrade_to),
+                "disk": entry.disk,
+                "spare": entry.spare,
+                "without": entry.without,
             }
             settings = with_settings(short)["settings"]
         return Test(
@@ -440,7 +474,13 @@ class _Reader:
             numbers=tuple((name, value) for name in NUMBERS if (value := getattr(entry, name)) is not None),
             bounds=_several(entry.bounds),
             runs=entry.runs,
+            jobs=entry.jobs,
         )
+
+    def _program(self, name: str | None) -> str | None:
+        """Return the absolute path of a program beside the plan. Any other name may be that of an image."""
+        path = (self._path.parent / (name or "")).absolute()
+        return str(path) if name and os.path.exists(path) else name  # noqa: PTH110  it never raises
 
     def _hosts(self, text: str) -> tuple[NamedHost, ...]:
         """Return the host that a text names as `--host` does, or those in a file, as `--hosts` does."""

@@ -1,110 +1,139 @@
-"""A real run of a campaign, executed as a `splitbrain run` subprocess.
+"""The real runs of a campaign: slices of the search that `explore` makes.
 
-A crash or hang of that process only becomes a line in the journal.
+A test keeps its search from slice to slice, and with it what that has learnt. After a restart only the open
+outages are left, which come from the journal.
+
+A test is not searched if its runs have to be alike, or may do only what its owner has planned
+(`Test.is_searched`). It then has the runs of `splitbrain run`, one cluster at a time.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from time import monotonic
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
-from splitbrain.systems.contract import SECOND
-
-from ..backends.capabilities import STEPS, can
-from ..conclusion.suspicions import Suspicion, has_outage
-from ..findings.fingerprint import fingerprints
-from ..judging.rules.thresholds import WAIT_FACTOR, real_patience
-from ..plugins import registry
-from ..runner.prepare import RunOptions, prepare
-from ..runner.unfinished import with_what_was_recorded
-from ..search.real.follow_up import PLAN_FILE, PlannedRun
-from ..search.real.random_cases import case_of
-from ..search.real.runs import write_plan
-from ..search.real.space import open_space
-from ..spec.options import run_words
+from ..backends.capabilities import NAMESPACES, has
+from ..search.real.budget import DEFAULT_OVERTIME, Budget
+from ..search.real.search import RealSearch
+from ..search.real.space import RealSpace, open_space
+from ..search.real.usual_cases import usual_space
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory
 from ..store.run_journals import FAILED, RunResult
-from ..support.server_settings import names_running_system, skip_idle_seconds
-from ..support.subcommand import Subcommand
-from ..verdict import Cause
 from .bounds import read_bound
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
+    from ..search.real.progress import Progress
+    from ..support.subcommand import Main
     from .plan import Test
+    from .runs import Runs
+
+    Report = Callable[[RunResult], Path | None]
+    """Takes a finished run, whose `where` is a folder that is worth keeping. Returns where that went."""
 
 
-def deploy_one(test: Test, run: RunResult, store: Path) -> RunResult:
-    """Carry out one run of a test and check it; the run is left in `store`.
+class Slice(NamedTuple):
+    """A part of a test's search: at most so many `cases` from the run `number` on, begun within `seconds`."""
 
-    An outage is followed up at once, and the follow-up that settles it takes the place of the run. A system
-    that is already running gets no faults but those that its owner has planned, so its outage stays open.
+    number: int
+    cases: int
+    seconds: float
+    unsettled: tuple[RunResult, ...] = ()
+    """The runs of each outage whose follow-up is due."""
+    has_come_up: bool = False
+
+
+def space_of(test: Test) -> RealSpace:
+    """Return what the real runs of a test may vary."""
+    options = test.options(seed=None)
+    if not test.is_searched:
+        return usual_space(options)
+    return open_space(dataclasses.replace(options, time_limit=None, fault_interval=None))
+
+
+class Searches:
+    """The search of each real test on one machine.
+
+    As many clusters run at once as the load allows, unless `is_serial` or the test says otherwise.
+    `load_main` returns the function behind the command line, with which runs are forks of this process.
     """
-    options = _options(test, run.seed, store)
-    prepared = prepare(options)
-    spec, system = prepared.spec, prepared.resolved.system
-    run = replace(run, workload=spec.workload, faults=tuple(sorted(spec.faults)))
-    longest = spec.plan.duration + spec.plan.recovery + skip_idle_seconds(spec.settings)
-    verdict = with_what_was_recorded(Subcommand(run_words(options), store, longest).wait(), store)
-    first = _result(test, run, verdict)
-    if test.canary or first.away or first.verdict == FAILED or not has_outage(first) or spec.endpoints:
-        return first
-    suspicion = Suspicion(first)
-    planned = PlannedRun(options, spec.plan).follow_up(verdict, system, spec.operation_timeout)
-    while planned.is_worth_running:
-        folder = store / f"follow-up-{planned.number}"
-        seconds = longest + planned.plan.duration + WAIT_FACTOR * real_patience(system.recovery) / SECOND
-        verdict = with_what_was_recorded(planned.start(folder, seconds).wait(), folder)
-        suspicion.follow_ups.append(result := _result(test, run, verdict))
-        if suspicion.state != "open" or result.verdict == "invalid":
-            return replace(result, is_follow_up=True, measured=first.measured)
-        planned = planned.follow_up(verdict, system, spec.operation_timeout)
-    write_plan(Path(first.where or store, PLAN_FILE), planned.plan)
-    return replace(first, settle=tuple(run_words(planned.options)))
+
+    def __init__(self, *, is_serial: bool = False, load_main: Callable[[], Main] | None = None) -> None:
+        self._is_serial, self._load_main = is_serial, load_main
+        self._searches: dict[int, RealSearch] = {}
+
+    def run_slice(
+        self, runs: Runs, piece: Slice, report: Report, is_stopped: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Make the runs of a slice, and report each as it ends. It ends early if a run can't be made."""
+        place, seed = piece.number % len(runs.tests), runs.seed_of(piece.number)
+        test = runs.tests[place]
+        jobs = test.jobs if test.is_searched and not self._is_serial else 1
+        budget = Budget(
+            piece.seconds, jobs=jobs, overtime=DEFAULT_OVERTIME, cases=piece.cases, cuts_off=False
+        )
+        if place not in self._searches:
+            self._searches[place] = self._open(runs, test, budget, seed)
+
+        def is_enough(progress: Progress) -> bool:
+            results = (case_run.result for case_run in progress.case_runs)
+            return is_stopped() or any(result.away or result.verdict == FAILED for result in results)
+
+        records = _SliceRecords(runs, place, report)
+        self._searches[place].run_slice(
+            budget, seed, records, is_enough, unsettled=piece.unsettled, has_come_up=piece.has_come_up
+        )
+
+    def _open(self, runs: Runs, test: Test, budget: Budget, seed: int) -> RealSearch:
+        # A fork could become root only by running our own command line again.
+        may_fork = test.is_searched and (os.geteuid() == 0 or not has(test.on, NAMESPACES))
+        return RealSearch(
+            space_of(test),
+            runs.work,
+            budget,
+            seed,
+            main=self._load_main() if self._load_main and may_fork else None,
+            marks=runs.marks,
+            usual=test.options(seed=None) if test.has_usual_runs else None,
+            follows_up=not (test.canary or test.is_of_running_system),
+        )
 
 
-def _result(test: Test, run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
-    violations = () if test.canary else verdict.get("violations")
-    run = run.with_verdict(verdict, *(finding.id for finding in fingerprints(run.system, violations or ())))
-    if verdict.get("error") == "usage":
-        run = replace(run, causes=(Cause.SET_UP.value,))
-    if run.verdict == FAILED:
-        return replace(run, where=verdict.get("run"), away=verdict.get("away", {}))
-    if run.verdict == "unknown" and test.hosts:
-        run = replace(run, away=_lost_hosts(test, RunDirectory(Path(verdict["run"]))))
-    measured = {
-        bound.measurement: verdict["measurements"].get(bound.measurement)
-        for bound in map(read_bound, test.bounds)
-    }
-    return replace(run, where=None if test.canary else verdict["run"], measured=measured)
+class _SliceRecords:
+    """Gives the runs of a slice their numbers, and reports them."""
 
+    def __init__(self, runs: Runs, place: int, report: Report) -> None:
+        self._runs, self._place, self._test, self._report = runs, place, runs.tests[place], report
+        self._reported_at = monotonic()
 
-def _lost_hosts(test: Test, directory: RunDirectory) -> dict[str, str]:
-    outcome = stored_record(directory).outcome
-    words = outcome.lost.split() if outcome else []
-    return {host.name: "it was lost during a run" for host in test.hosts if words[1:3] == ["host", host.name]}
+    def scratch(self, seed: int, follow_up: int) -> Path:  # noqa: ARG002  each store has a new name anyway
+        return self._runs.scratch(self._runs.number_of(self._place, seed))
 
-
-def _options(test: Test, seed: int, store: Path) -> RunOptions:
-    """Return what to run. Servers for which the test names no faults get a case of `explore`'s generator.
-
-    Bounds compare runs with each other, so a test that has some keeps the adapter's usual faults and load.
-    """
-    options = test.options(seed)
-    system = registry.find("systems", test.system).value
-    if (
-        names_running_system(test.settings)
-        or test.faults is not None
-        or test.plan
-        or test.bounds
-        or can(system, STEPS)
-    ):
-        return options
-    space = open_space(dataclasses.replace(options, time_limit=None, workload=prepare(options).spec.workload))
-    case = case_of(space, seed, test.time_limit or float("inf"))
-    return dataclasses.replace(case.options(space), plan=write_plan(store / "plan.json", case.plan(space)))
+    def add(
+        self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None
+    ) -> tuple[RunResult, Path | None]:
+        test, before, self._reported_at = self._test, self._reported_at, monotonic()
+        if test.canary and result.verdict != FAILED:
+            result, folder = replace(result, findings=()), None
+        if result.verdict == "unknown" and test.hosts:
+            outcome = stored_record(RunDirectory(Path(verdict["run"]))).outcome
+            result = replace(
+                result, away=dict.fromkeys(outcome.lost_hosts if outcome else (), "it was lost during a run")
+            )
+        if result.verdict != FAILED and not result.is_follow_up:
+            names = (bound.measurement for bound in map(read_bound, test.bounds))
+            result = replace(result, measured={name: verdict["measurements"].get(name) for name in names})
+        result = replace(
+            result,
+            number=self._runs.number_of(self._place, result.seed),
+            machine_seconds=round(self._reported_at - before, 3),
+            where=None if folder is None else str(folder),
+        )
+        return result, self._report(result)

@@ -6,6 +6,7 @@ import json
 from datetime import UTC, datetime
 from itertools import islice
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -16,12 +17,15 @@ from ..findings.nights import FAILING, Night, record_nights
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
 from ..runner.run import interrupts
+from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
 from ..store.directory import RunDirectory
+from ..support.subcommand import Subcommand
 from ..support.typed_json import from_json, replace_file
 from ..web.in_store import write_pages
 from .baseline import keep_baseline
 from .record import SUMMARY, write_record
 from .summary import summarise
+from .totals import Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -30,6 +34,9 @@ if TYPE_CHECKING:
     from .schedule import Schedule
 
     Shrink = Callable[[Path, Finding, float], object]
+
+REAL_SHRINK_FACTOR = 4
+"""A real finding gets so many times the seconds of a simulated one, since each of its runs takes seconds."""
 
 
 def finish(
@@ -40,20 +47,21 @@ def finish(
     shrink: Shrink,
     tell: Callable[[str], object],
     junit: Path | None = None,
+    totals: Totals | None = None,
 ) -> dict[str, Any]:
     """Write the reports of a campaign that ended or was stopped, and return its summary.
 
     `shrink` gets the store, a finding and seconds; `tell` gets sentences about progress. `junit` gets a copy
-    of the JUnit report. An interrupt ends only the shrinking.
+    of the JUnit report. `totals` are those that `conduct` has kept. An interrupt ends only the shrinking.
 
     Raises:
         UsageError: a file can't be written.
     """
-    today = datetime.now(UTC).date()
+    today, totals = datetime.now(UTC).date(), totals or Totals.of_journal(campaign)
     with interrupts() as interrupted:
-        summary = summarise(campaign, today, interrupted=schedule.stopped, why=schedule.why_stopped)
+        summary = summarise(campaign, today, totals, interrupted=schedule.stopped, why=schedule.why_stopped)
         if not schedule.stopped:
-            if keep_baseline(campaign, renew=new_baseline):
+            if keep_baseline(campaign, totals.real_runs, renew=new_baseline):
                 tell(
                     f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file."
                 )
@@ -68,7 +76,7 @@ def finish(
             tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
     with interrupts():
         if not schedule.stopped:
-            summary = summarise(campaign, today)  # with the smaller replays
+            summary = summarise(campaign, today, totals)  # with the smaller replays
             _write_summary(campaign, summary, junit)
         write_pages(campaign.store, summary)
         if not schedule.stopped:
@@ -89,7 +97,7 @@ def _explain(
     campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
 ) -> None:
     """Shrink the replay of each open finding that failed, and write the report of one of its runs."""
-    store, seconds = campaign.store, campaign.plan.shrink
+    store, seconds, plans = campaign.store, campaign.plan.shrink, 0
     failing = (each for each in findings if each["change"] in FAILING and each["state"] != "seeded")
     for each in islice(failing, MAX_FINDINGS):
         name, run = each["id"], each["in_campaign"]["run"]
@@ -99,7 +107,26 @@ def _explain(
             if seconds and each["simulated"] and is_due:
                 tell(f"Looking for the smallest run that shows {name}")
                 shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
+            elif (
+                seconds
+                and run
+                and plans < MAX_REAL_SHRINKS
+                and each["wanting"]
+                and is_worth_shrinking(RunDirectory(Path(run)), name, each["kind"])
+            ):
+                tell(f"Looking for the faults that {name} needs")
+                plans += 1
+                _shrink_plan(run, each["kind"], REAL_SHRINK_FACTOR * seconds)
             if run is not None:
                 write_report(RunDirectory(Path(run)))
         except UsageError as error:  # the finding is reported regardless
             tell(f"{name}: {error}")
+
+
+def _shrink_plan(run: str, kind: str, seconds: float) -> None:
+    """Shrink a real run in a process of its own, which may have to become root. Raises UsageError."""
+    words = ["shrink", run, "--kind", kind, "--time-limit", str(seconds)]
+    with TemporaryDirectory(prefix="splitbrain-") as store:
+        result = Subcommand(words, Path(store), 2 * seconds, takes_store=False).wait()
+    if result.get("error"):
+        raise UsageError(result["reason"])

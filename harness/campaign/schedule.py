@@ -1,7 +1,7 @@
 """The scheduler of a campaign: decides which run comes next.
 
 Tests share core time by weight: the next run belongs to the test that has used the least of its share. A real
-run has the machine to itself, since its latencies are measured, so simulated and real runs take turns.
+test gets a slice of its search, for which it has a machine to itself. So simulated and real runs take turns.
 Canaries come before everything else, until each is detected.
 
 Each test goes through the seeds from the first one on. A run is a number: `number % tests` is its test, and
@@ -10,7 +10,11 @@ Each test goes through the seeds from the first one on. A run is a number: `numb
 
 from __future__ import annotations
 
+from math import ceil, inf
 from typing import TYPE_CHECKING
+
+from ..store.run_journals import FAILED
+from .real import Slice
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -25,6 +29,14 @@ ASSUMED_OVERHEAD_SECONDS = 10.0
 ASSUMED_TIME_LIMIT_SECONDS = 30.0
 MIN_RUNS_FOR_ESTIMATE = 10
 """Number of runs needed before the remaining time is estimated."""
+SHORTEST_SLICE_SECONDS, LONGEST_SLICE_SECONDS = 20.0, 600.0
+"""At the end of a slice the machine waits for its last run. But long ones would keep other tests waiting."""
+MAX_CASES_OF_A_SLICE = 1000
+"""So many seeds are set aside for it, since another machine may get the next slice meanwhile."""
+MAX_FOLLOW_UPS_CARRIED = 3
+"""A slice makes these before any new case, so more of them have to wait for later slices."""
+MAX_FAILED_STARTS = 5
+"""A real test is given up when so many of its runs in a row could not be carried out."""
 
 
 class Share:
@@ -40,6 +52,13 @@ class Share:
         self.done: set[int] = set()
         """Places among the seeds that are done, from `next_place` on."""
         self.next_place = 0
+        self.slices: list[Slice] = []
+        """Those that are under way."""
+        self.last_place = -1
+        self.unsettled: dict[int, list[RunResult]] = {}
+        """The runs of each outage whose follow-up is due, by seed."""
+        self.has_come_up = False
+        self.failed_starts = 0
 
     @property
     def each(self) -> float:
@@ -52,12 +71,15 @@ class Share:
     @property
     def used(self) -> float:
         """Core seconds used, including an estimate for runs in progress, divided by the weight."""
-        return self.cores * (self.seconds + self.under_way * self.each) / self.test.weight
+        ahead = self.under_way * self.each
+        if self.slices:
+            ahead = min(ahead, sum(piece.seconds for piece in self.slices))
+        return self.cores * (self.seconds + ahead) / self.test.weight
 
     @property
     def is_open(self) -> bool:
         """Whether it wants more runs."""
-        if self.test.canary and self.detected:
+        if (self.test.canary and self.detected) or self.failed_starts >= MAX_FAILED_STARTS:
             return False
         return self.test.runs is None or self.runs + self.under_way < self.test.runs
 
@@ -69,6 +91,15 @@ class Share:
         self.next_place += 1
         self.under_way += 1
         return self.next_place - 1
+
+    def add_real(self, run: RunResult, place: int) -> None:
+        """Take note of what the next slice has to know of a real run."""
+        self.last_place = max(self.last_place, place)
+        self.next_place = max(self.next_place, place + 1)
+        self.has_come_up |= run.verdict != FAILED
+        earlier = self.unsettled.pop(run.seed, [])
+        if run.follow_up:
+            self.unsettled[run.seed] = [*earlier, run]
 
 
 class Schedule:
@@ -89,11 +120,18 @@ class Schedule:
         self._most_runs = plan.runs
         self._most_seconds = None if plan.hours is None else plan.hours * 3600
         self._seconds_before = 0.0
+        self._machines = machines
+        self._settling: set[Share] = set()
+        """The tests that have had their last slice, which is only for follow-ups."""
         self.shares = [Share(test, 1 if test.shares_machine else cores / machines) for test in tests]
         self.runs = 0
         self.stopped = False
         self.why_stopped = ""
         """Empty if the user interrupted it."""
+
+    def start_clock(self) -> None:
+        """Count the campaign's time from now on."""
+        self._begun = self._clock()
 
     def test_of(self, number: int) -> int:
         """Return which test a run is of."""
@@ -101,34 +139,85 @@ class Schedule:
 
     def over(self, run: RunResult, *, before: bool = False) -> None:
         """Record a finished run. `before` means that it finished before this process began."""
-        share = self.shares[self.test_of(run.number)]
-        share.runs += 1
-        share.seconds += run.seconds
+        share, place = self.shares[self.test_of(run.number)], run.number // len(self.shares)
+        seconds = run.seconds if run.machine_seconds is None else run.machine_seconds
+        # Up to 0.9.0 a follow-up took the place of its run, and had no `machine_seconds`.
+        if not run.is_follow_up or run.machine_seconds is None:
+            share.runs += 1
+            self.runs += not share.test.canary
+        share.seconds += seconds
         share.detected = share.detected or run.verdict == "invalid"
-        self.runs += not share.test.canary
         if before:
-            self._seconds_before += run.seconds * share.cores / self._cores
-            share.done.add(run.number // len(self.shares))
+            self._seconds_before += seconds * share.cores / self._cores
+        if not share.test.shares_machine:
+            share.add_real(run, place)
+            share.failed_starts = share.failed_starts + 1 if run.verdict == FAILED and not before else 0
+        elif before:
+            share.done.add(place)
         else:
             share.under_way -= 1
 
-    def give_back(self, number: int) -> None:
-        """Let a run that was handed out be made again."""
-        share, place = self.shares[self.test_of(number)], number // len(self.shares)
-        share.under_way -= 1
-        share.done.update(range(place + 1, share.next_place))
-        share.done.discard(place)
-        share.next_place = min(place, share.next_place)
-
-    def numbers(self, *, simulated: bool) -> Iterator[int]:
-        """Yield runs of one sort for as long as it is their turn."""
-        while (share := self._neediest()) is not None and share.test.shares_machine == simulated:
+    def numbers(self) -> Iterator[int]:
+        """Yield simulated runs for as long as it is their turn."""
+        while (share := self._neediest()) is not None and share.test.shares_machine:
             yield share.take() * len(self.shares) + self.shares.index(share)
+
+    def slices(self) -> Iterator[Slice]:
+        """Yield slices of real tests while it is their turn. Each has to come back to `slice_over`."""
+        while self.turn() is False:
+            if share := self._neediest():
+                cases, seconds = self._size_of_slice(share)
+            else:
+                share, cases, seconds = self._unsettled()[0], 0, SHORTEST_SLICE_SECONDS
+                self._settling.add(share)
+            # A slice that is under way on another machine may be making those follow-ups.
+            outages = [] if share.slices else list(share.unsettled.values())[:MAX_FOLLOW_UPS_CARRIED]
+            number = share.next_place * len(self.shares) + self.shares.index(share)
+            piece = Slice(
+                number, cases, seconds, tuple(run for runs in outages for run in runs), share.has_come_up
+            )
+            share.slices.append(piece)
+            share.next_place += cases
+            share.under_way += cases
+            yield piece
+
+    def slice_over(self, piece: Slice) -> None:
+        """Take back the seeds and the time that a slice has not used."""
+        share = self.shares[self.test_of(piece.number)]
+        share.slices.remove(piece)
+        share.under_way -= piece.cases
+        if not share.slices:
+            share.next_place = share.last_place + 1
 
     def turn(self) -> bool | None:
         """Return True if simulated runs come next, False for real ones, and None if all are done."""
-        share = self._neediest()
-        return None if share is None else share.test.shares_machine
+        if share := self._neediest():
+            return share.test.shares_machine
+        return False if self._unsettled() and not self.stopped else None
+
+    def _unsettled(self) -> list[Share]:
+        idle = (share for share in self.shares if not share.slices and share not in self._settling)
+        return [share for share in idle if share.unsettled and share.failed_starts < MAX_FAILED_STARTS]
+
+    def _size_of_slice(self, share: Share) -> tuple[int, float]:
+        """Return the cases and the seconds of a test's next slice, which leave the others their share."""
+        if share.test.canary:
+            return 1, LONGEST_SLICE_SECONDS
+        rivals, cases, seconds = self._wanting(), inf, inf
+        if share.test.runs is not None:
+            cases = share.test.runs - share.runs - share.under_way
+        if self._most_runs is not None:
+            speeds = {rival: rival.test.weight / max(rival.cores * rival.each, 1e-6) for rival in rivals}
+            cases = min(cases, self._runs_left * (speeds[share] / sum(speeds.values())))
+        if self._most_seconds is not None:
+            left = self._most_seconds - self.seconds_used
+            in_all = left * self._cores + sum(rival.used * rival.test.weight for rival in rivals)
+            fair = in_all / sum(rival.test.weight for rival in rivals)
+            seconds = min(left, (fair - share.used) * share.test.weight / share.cores)
+        return (
+            ceil(min(cases / self._machines, MAX_CASES_OF_A_SLICE)),
+            min(max(seconds, SHORTEST_SLICE_SECONDS), LONGEST_SLICE_SECONDS),
+        )
 
     @property
     def seconds_used(self) -> float:
@@ -154,10 +243,14 @@ class Schedule:
         for share in self.shares:
             if share.test.canary and share.is_open:
                 return share
+        if self._runs_left <= 0 or self.seconds_used >= (self._most_seconds or inf):
+            return None
+        return min(self._wanting(), key=lambda share: share.used, default=None)
+
+    def _wanting(self) -> list[Share]:
+        return [share for share in self.shares if share.is_open and not share.test.canary]
+
+    @property
+    def _runs_left(self) -> float:
         under_way = sum(share.under_way for share in self.shares if not share.test.canary)
-        if self._most_runs is not None and self.runs + under_way >= self._most_runs:
-            return None
-        if self._most_seconds is not None and self.seconds_used >= self._most_seconds:
-            return None
-        wanting = [share for share in self.shares if share.is_open and not share.test.canary]
-        return min(wanting, key=lambda share: share.used, default=None)
+        return (self._most_runs or inf) - self.runs - under_way

@@ -19,6 +19,7 @@ from ..store.run_journals import FAILED, RunResult
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from ..findings.known import Marks
     from .plan import Test
 
 NOT_DETERMINISTIC = "The same simulated test ran differently a second time, so a node is not deterministic."
@@ -37,10 +38,12 @@ JOURNALED = (
 """What a campaign's journal keeps of a simulated run."""
 
 
-def simulate_one(test: Test, run: RunResult, store: Path, *, check_determinism: bool) -> RunResult:
+def simulate_one(
+    test: Test, run: RunResult, store: Path, marks: Marks, *, check_determinism: bool
+) -> RunResult:
     """Carry out the run of a seed; one that fails is simulated once more, and left in `store`."""
     space = surveyed(test.system, test.bugs, test.limits)
-    task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0)
+    task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0, marks=marks)
     if check_determinism and (divergence := repeats(task, run.seed)):
         return replace(run, verdict="unknown", reason=NOT_DETERMINISTIC, divergence=divergence.sentence())
     made = task.run(space, milestones_of(space.described), run.seed, draw(space, run.seed))
@@ -57,4 +60,4 @@ def simulate_one(test: Test, run: RunResult, store: Path, *, check_determinism: 
         return run
     verdict, directory = keep_case(case_of(space, made), store, datetime.fromisoformat(run.started))
     found = fingerprint(run.system, verdict.to_json()["violations"])
-    return replace(run, findings=(found.id,), reason=found.sentence, where=str(directory.path))
+    return replace(run, findings=made.findings, reason=found.sentence, where=str(directory.path))

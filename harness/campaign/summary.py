@@ -1,7 +1,7 @@
 """The summary of a campaign as plain data, for `--json` and the reports.
 
 Everything follows from the plan and the journal, so a campaign can be summarised while it runs or long after.
-The first of these decides the exit code: an unexpected finding; runs that could not be carried out; a reason
+The first of these decides the exit code: an unexpected finding; an error of splitbrain; a reason
 to doubt that anything was tested, above all an undetected canary; a missed bound.
 
 A test with too few simulated runs is mentioned beside a pass, but does not change the exit code. The plan
@@ -11,141 +11,59 @@ sets the length, and short plans have passed since the first release that had ca
 from __future__ import annotations
 
 import shlex
-from collections import Counter, defaultdict
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from ..conclusion.doubts import Doubt
-from ..conclusion.summary import summary_of, unrepeated_crash
-from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from ..conclusion.summary import Summary, about_cleared_outages, about_known, summary_of, unrepeated_crash
+from ..errors import UNKNOWN
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
-from ..search.extent import too_few
 from ..search.real.follow_up import settling_command
-from ..search.tally import SearchResult
-from ..search.task import Task
-from ..search.verdict import conclude_search
-from ..simulation.coverage import milestones_of
-from ..store.run_journals import FAILED, RunResult, share_under_faults
+from ..store.run_journals import RunResult, share_under_faults
 from ..support.typed_json import to_json
 from ..verdict import Cause
+from .absent_hosts import read_outages
 from .baseline import judge_bounds
-from .journal import read_runs
-from .outages import read_outages
-from .triage import CampaignFinding, Subject, subject_of, what_was_found
+from .totals import OUTCOMES, TestCounts, Totals
+from .triage import CampaignFinding, what_was_found
 
 if TYPE_CHECKING:
     import datetime as dt
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from .execute import Campaign
-    from .plan import Test
 
-OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 MAX_LISTED_RUNS = 5
 """Maximum number of runs that could not be carried out and are listed individually."""
 MAX_LISTED_OUTAGES = 3
 GONE = "{} failed, but the details are lost: the files were removed from the store."
 
 
-class TestCounts:
-    """The counts of one test's runs."""
-
-    def __init__(self, test: Test, first: int) -> None:
-        self.test = test
-        self.system = registry.find("systems", test.system).value
-        self.name = self.system.name
-        chosen = (*test.settings, *test.workload_options)
-        settings = f" ({', '.join(chosen)})" if chosen else ""
-        self.title = f"{self.name}{settings} on {test.on}"
-        self.search = SearchResult(Task(test.system, test.bugs, test.limits), first)
-        if test.shares_machine:  # real runs record no milestones
-            self.search.milestones = dict.fromkeys(milestones_of(self.system), 0)
-        self.outcomes: Counter[str] = Counter()
-        self.real_runs: list[RunResult] = []
-
-    def add(self, run: RunResult) -> None:
-        """Count a run."""
-        self.search.add(run)
-        self.outcomes[run.verdict] += 1
-        if not self.test.shares_machine:
-            self.real_runs.append(run)
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the counts."""
-        test, extent = self.test, self.search.extent
-        return {
-            "system": self.name,
-            "on": test.on,
-            "workload": test.workload,
-            "faults": None if test.faults is None else list(test.faults),
-            "bugs": list(test.bugs),
-            "settings": list(test.settings),
-            **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
-            "runs": self.outcomes.total(),
-            **{word: self.outcomes[word] for word in OUTCOMES},
-            **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
-            "too_few": self.too_few,
-        }
-
-    @property
-    def too_few(self) -> str:
-        """A message if its simulated runs are too few and did not show its seeded bug, otherwise ""."""
-        test = self.test
-        served = test.bugs and self.outcomes["invalid"]
-        return "" if not test.shares_machine or served else too_few(self.outcomes.total())
-
-    def doubts(self) -> Iterator[Doubt]:
-        """Yield reasons to doubt its valid runs."""
-        test, runs, name = self.test, self.outcomes.total(), self.title
-        bugs = " and ".join(test.bugs)
-        if test.canary:
-            if not self.outcomes["invalid"]:
-                yield Doubt(
-                    f"The canary, a bug ({bugs}) planted in {name} to test the campaign, was not detected "
-                    f"in {runs} runs, so this campaign may have missed real bugs too."
-                )
-            return
-        if not runs:
-            yield Doubt(
-                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
-            )
-            return
-        for doubt in conclude_search(self.search, may_be_short=True).doubts:
-            yield Doubt(f"{name}: {doubt.sentence}", doubt.cause)
-
-
 def summarise(
-    campaign: Campaign, today: dt.date, *, interrupted: bool = False, why: str = ""
+    campaign: Campaign,
+    today: dt.date,
+    totals: Totals | None = None,
+    *,
+    interrupted: bool = False,
+    why: str = "",
 ) -> dict[str, Any]:
     """Return the summary of a campaign so far. `why` is what interrupted it, if not the user.
 
     Raises:
         UsageError: its journal is damaged.
     """
-    tallies = [TestCounts(test, campaign.record.first) for test in campaign.tests]
-    coverage: dict[tuple[str, str, str, str], Counter[str]] = defaultdict(Counter)
-    ran: Counter[Subject] = Counter()
-    failing: list[RunResult] = []
-    broken: list[RunResult] = []
-    seconds = 0.0
-    for run in read_runs(campaign.folder):
-        tally = tallies[run.number % len(tallies)]
-        tally.add(run)
-        seconds += run.seconds
-        if run.verdict == FAILED:
-            broken.append(run)
-        if not tally.test.canary:
-            ran[subject_of(run)] += 1
-            for fault in run.faults or ("none",):
-                coverage[run.system, run.backend, run.workload, fault][run.verdict] += 1
-            if run.findings:
-                failing.append(run)
+    totals = totals or Totals.of_journal(campaign)
+    tallies, broken = totals.tests, totals.broken
     tests = [each for each in tallies if not each.test.canary]
     runs = sum(each.outcomes.total() for each in tests)
-    found, gone = what_was_found(campaign, failing, ran, today)
-    bounds = judge_bounds(campaign)
+    found, gone = what_was_found(campaign, totals.failing, totals.ran, today)
+    totals.excuse(found)
+    bounds = judge_bounds(campaign, totals.real_runs)
     begun = [each for each in tallies if each.outcomes or not interrupted]  # the others get their turn later
     doubts = [doubt for each in reversed(begun) for doubt in each.doubts()]
     if gone:
@@ -157,17 +75,22 @@ def summarise(
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )
-    code, reason = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
+    verdict = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
+    excused = sum(test.excused for test in tests)
+    code, reason = verdict.exit_code, f"{verdict.reason} {about_known(excused)}".rstrip()
     if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
-    if code in (VALID, MISSED):
+    if verdict.valid is True:
+        reason += "".join(
+            f" {test.title}:{told}" for test in tests if (told := about_cleared_outages(test.search))
+        )
         reason += _barely_searched([each for each in tests if each.too_few])
     outages = read_outages(campaign.folder)
     outage_sentences = [f"{each}." for each in outages if str(each) not in reason]
     reason = " ".join([reason, *outage_sentences[-MAX_LISTED_OUTAGES:]])
     return {
         "version": 1,
-        "valid": {INVALID: False, VALID: True, MISSED: True}.get(code, "unknown"),
+        "valid": verdict.valid,
         "exit_code": code,
         "reason": reason,
         "campaign": campaign.folder.name,
@@ -178,17 +101,24 @@ def summarise(
         "before": campaign.record.before,
         "systems": _systems(campaign),
         "runs": runs,
-        "seconds": round(seconds, 1),
+        "excused": excused,
+        "seconds": round(totals.seconds, 1),
         "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
         "findings": [each.to_json() for each in found],
         "bounds": bounds,
         "outages": to_json(outages),
         "doubts": [doubt.sentence for doubt in doubts],
         "settle": [
-            _settling(suspicion.run, campaign.store / suspicion.run.where)
+            _settling(suspicion.latest, campaign.store / suspicion.latest.where)
             for test in tests
             for suspicion in test.search.open_suspicions[:MAX_LISTED_RUNS]
-            if suspicion.run.where
+            if suspicion.latest.where
+        ],
+        "cleared_outages": [
+            {"test": test.title, "reason": outage.run.reason, "run": str(campaign.store / outage.run.where)}
+            for test in tests
+            for outage in sorted(test.search.suspicions.values(), key=lambda outage: not outage.unexplained)
+            if outage.state == "cleared" and outage.run.where
         ],
         "failed": [{"number": each.number, "reason": each.reason} for each in broken[:MAX_LISTED_RUNS]],
         "canaries": [
@@ -203,7 +133,7 @@ def summarise(
                 "runs": counts.total(),
                 **{word: counts[word] for word in OUTCOMES},
             }
-            for key, counts in sorted(coverage.items())
+            for key, counts in sorted(totals.coverage.items())
         ],
     }
 
@@ -217,8 +147,8 @@ def _conclude(
     *,
     crash: str,
     interrupted: bool,
-) -> tuple[int, str]:
-    """Return the exit code and the sentence that gives its reason. `crash` is one that left no run."""
+) -> Summary:
+    """Return the verdict of a campaign. `crash` is one that left no run."""
     wanting = [each for each in found if each.is_wanting]
     expected = Counter(each.finding.state for each in found if each.night.is_failing and not each.is_wanting)
     about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
@@ -238,26 +168,27 @@ def _conclude(
     replays = sum(each.night.where is not None and bool(each.night.showed) for each in wanting)
     also = f", and so did {plural(replays, 'replay')} of earlier failures" if replays else ""
     found_words = "finding needs" if len(wanting) == 1 else "findings need"
+    failed = f"{failing:,} of {plural(runs, 'run')} failed{also}"
+    violated = f"{len(wanting)} {found_words} attention ({states}): {failed}."
+    passed = f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}"
+    missed = next((bound["told"] for bound in bounds if bound["state"] == "missed"), "")
+    if broken:
+        sentence = f"{plural(len(broken), 'run')} could not be carried out. The first: {broken[0].reason}"
+        doubts = [Doubt(sentence, Cause.HARNESS_ERROR), *doubts]
     summary = summary_of(
         runs,
-        f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}.",
-        (
-            f"{len(wanting)} {found_words} attention ({states}): {failing:,} of {plural(runs, 'run')} "
-            f"failed{also}."
-        ),
+        f"{passed}, but {missed}" if missed else f"{passed}.",
+        violated if wanting else crash,
         doubts,
-        is_violated=bool(wanting),
+        is_violated=bool(wanting or crash),
         interrupted=interrupted,
     )
-    if crash and not wanting:
-        return INVALID, crash + about_expected
-    if broken and summary.valid is not False:
-        counted = plural(len(broken), "run")
-        code = USAGE if all(Cause.SET_UP in run.causes for run in broken) else HARNESS
-        return code, f"{counted} could not be carried out. The first: {broken[0].reason}{about_expected}"
-    if summary.valid is True and (missed := [each for each in bounds if each["state"] == "missed"]):
-        return MISSED, f"No violation in {plural(runs, 'run')}, but {missed[0]['told']}{about_expected}"
-    return summary.exit_code, summary.reason + about_expected
+    return replace(
+        summary,
+        reason=summary.reason + about_expected,
+        has_harness_error=bool(broken),
+        has_missed_a_bound=bool(missed),
+    )
 
 
 def _settling(run: RunResult, folder: Path) -> str:

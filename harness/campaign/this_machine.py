@@ -1,4 +1,4 @@
-"""Carries runs out on this machine: simulated ones on all cores, real ones one at a time."""
+"""Carries runs out on this machine: simulated ones on all cores, real ones a slice at a time."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from ..store.run_journals import RunResult
+    from .real import Report, Searches, Slice
     from .runs import Runs
 
 
@@ -20,8 +21,8 @@ class ThisMachine:
 
     machines = 1
 
-    def __init__(self, runs: Runs, cores: int) -> None:
-        self._runs, self.cores = runs, cores
+    def __init__(self, runs: Runs, cores: int, searches: Searches) -> None:
+        self._runs, self.cores, self._searches = runs, cores, searches
         self._open = contextlib.ExitStack()
 
     def close(self) -> None:
@@ -33,10 +34,11 @@ class ThisMachine:
         for _, run in self._pool.results(numbers):
             yield run
 
-    def real(self, numbers: Iterable[int]) -> Iterator[RunResult]:
-        """Yield real runs. Each has the machine to itself, since its latencies are measured."""
-        for number in numbers:
-            yield self._runs.carry_out(number)
+    def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
+        """Run some slices, and yield each once all its runs have been reported."""
+        for piece in slices:
+            self._searches.run_slice(self._runs, piece, report)
+            yield piece
 
     @cached_property
     def _pool(self) -> Pool:

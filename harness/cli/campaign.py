@@ -4,20 +4,24 @@ from __future__ import annotations
 
 import json
 from datetime import UTC, datetime
+from functools import cache
 from time import monotonic
 from typing import TYPE_CHECKING
 
 import click
 
+from ..campaign.absent_hosts import HOST_WAIT_SECONDS
 from ..campaign.cluster import RECONNECT_SECONDS
 from ..campaign.dry_run import outline_of
 from ..campaign.execute import conduct, open_campaign
-from ..campaign.outages import HOST_WAIT_SECONDS
+from ..campaign.real import Searches
 from ..campaign.results import finish
+from ..campaign.totals import Totals
 from ..errors import VALID
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
+from .explore_real import warm_main
 from .findings import shrink_finding
 from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
 from .run_flags import install_option
@@ -99,6 +103,7 @@ def campaign(
     if opened.remark:
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
+    totals = Totals(opened)
     with CampaignLine() as line:
         begun, failures, before = monotonic(), 0, 0
 
@@ -109,10 +114,11 @@ def campaign(
             seconds, left = monotonic() - begun, schedule.seconds_left
             line.campaign(runs=schedule.runs, seconds=seconds, before=before, failures=failures, left=left)
 
-        jobs = jobs or cores()
         schedule = conduct(
             opened,
-            jobs=jobs,
+            jobs=jobs or cores(),
+            searches=Searches(is_serial=jobs == 1, load_main=cache(warm_main)),
+            totals=totals,
             cluster=cluster,
             progress=progress,
             cluster_wait=cluster_wait,
@@ -120,7 +126,13 @@ def campaign(
             tell=line.tell,
         )
     summary = finish(
-        opened, schedule, new_baseline=new_baseline, shrink=shrink_finding, tell=line.tell, junit=junit
+        opened,
+        schedule,
+        new_baseline=new_baseline,
+        shrink=shrink_finding,
+        tell=line.tell,
+        junit=junit,
+        totals=totals,
     )
     emit(json.dumps(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
     return int(summary["exit_code"])

@@ -16,6 +16,7 @@ import click
 from ..agent.archive import build_archive
 from ..backends.capabilities import FOREIGN, LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
+from ..conclusion.stored import record_conclusion
 from ..errors import UsageError
 from ..faults.claims import left_out_in_words
 from ..faults.kinds.connections import strikes_left_out
@@ -26,6 +27,8 @@ from ..plugins.allowed_code import allow
 from ..report.progress import LiveLine
 from ..report.real_search import progress_line, render_search
 from ..runner.prepare import RunOptions
+from ..search.known_bugs import marks_for_search
+from ..search.real.budget import DEFAULT_OVERTIME
 from ..search.real.search import Budget, Progress, RealSearch
 from ..search.real.shrink_run import shrink_run
 from ..search.real.space import open_space
@@ -45,8 +48,6 @@ if TYPE_CHECKING:
 
 
 DEFAULT_SECONDS = 300.0
-DEFAULT_OVERTIME = 150.0
-"""If the user has set no time limit, a search takes this much longer rather than leave an outage open."""
 SIMULATION_ONLY = ("every_crash", "case", "guided", "coverage")
 RUNS_NEED = (
     *("api", "cli.run", "compat.flags"),
@@ -93,7 +94,7 @@ def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> P
         signal.signal(signal.SIGTERM, before)
 
 
-def _warm_main() -> Callable[[Sequence[str]], int]:
+def warm_main() -> Callable[[Sequence[str]], int]:
     """Return the function behind the command line, once this process has loaded all that a run needs."""
     for module in RUNS_NEED:
         import_module(f"splitbrain.{module}")
@@ -111,10 +112,10 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     if options["faults"] is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         click.echo(left_out, err=True)
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
-    budget = Budget(
-        seconds, options["seeds"], options["jobs"], 0.0 if options["seconds"] else DEFAULT_OVERTIME
+    budget = Budget(seconds, options["seeds"], options["jobs"], min(DEFAULT_OVERTIME, (seconds or 0) / 2))
+    search = RealSearch(
+        space, store, budget, options["first"], main=warm_main(), marks=marks_for_search(store)
     )
-    search = RealSearch(space, store, budget, options["first"], main=_warm_main())
     is_known = known_findings(store, search.progress.former_ids)
     announced: set[str] = set()
     if warning := search.warning_about_time():
@@ -128,7 +129,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
             counts = {"runs": len(now.case_runs), "findings": len(now.findings), "seen": len(now.seen)}
             text = progress_line(seconds=now.seconds, running=now.running, **counts)
             line.say(text, now.seconds, state=(counts["runs"], counts["findings"]))
-            return not options["keep_going"] and not all(map(is_known, now.findings))
+            return not options["keep_going"] and now.has_new_finding
 
         progress = until_enough(search, is_enough)
     verdict = verdict_of(space, progress, options["first"], is_known)
@@ -155,4 +156,5 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
         else render_search(verdict, first, is_foreign=can(space.system, FOREIGN))
     )
     write_junit_if_asked([verdict])
+    record_conclusion(store, verdict)
     return exit_code(verdict)

@@ -18,7 +18,7 @@ from ..compat.findings import current_id
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
-from ..findings.fingerprint import UNDER
+from ..findings.grouping import Grouping
 from ..findings.marks import IN_REPOSITORY, change_remark, change_remark_in, repository_file
 from ..plugins.revisions import commit_of
 from ..report import findings as report
@@ -34,10 +34,14 @@ from .which_code import say_which_code
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ..findings.scope import Scope
+
 MAX_RUNS_LISTED = 10
 DEFAULT_SHRINK_SECONDS = 30.0
-REAL_SHRINK_SECONDS, MAX_REAL_SHRINKS = 120.0, 3
-WHOLE_ID = re.compile(r"[a-z0-9-]+-[0-9a-f]{6}(-[0-9a-f]{4}(-no-faults|-under-[a-z0-9+-]+)?)?")
+REAL_SHRINK_SECONDS = 120.0
+WHOLE_ID = re.compile(
+    r"[a-z0-9-]+-[0-9a-f]{6}(-[0-9a-f]{4}(-no-faults|-under-[a-z0-9+-]+)?)?(-with[a-z0-9-]+)?"
+)
 
 in_repository_option = click.option(
     "--in-repo",
@@ -125,9 +129,32 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 @in_repository_option
 @store_option
 def known(name: str, store: Path, *, until: date, why: str, in_repository: bool = False) -> None:
-    """Mark a finding as known until a date. After that date it needs attention again."""
+    """Mark a finding as known until a date. After that date it needs attention again.
+
+    The mark excuses only runs with the same symptom, and with the faults that the bug needs.
+    """
+    scope = _scope(store, name)
+    narrowing = scope._asdict() if scope else {}
     mark = _mark_in_repository if in_repository else _mark
-    mark(store, name, known_until=until, why=why, fixed_by=None, fixed_at=None)
+    mark(store, name, known_until=until, why=why, fixed_by=None, fixed_at=None, **narrowing)
+    emit(
+        scope.sentence if scope else "The next search that has its runs finds out which faults the bug needs."
+    )
+
+
+def _scope(store: Path, name: str) -> Scope | None:
+    """Return the scope for a mark on a finding: the one that it has, or else that of its stored runs."""
+    if not store.is_dir() or not hasattr(os, "fork"):
+        return None
+    from ..search.known_bugs import scope_of
+
+    with open_findings(store) as (index, found):
+        grouping = Grouping(index, datetime.now(UTC).date())
+    try:
+        finding = find(found, name).id
+    except UsageError:  # a whole ID can be marked without its runs, and marking refuses any other
+        return None
+    return grouping.marks.scope_of(finding) or scope_of(finding, grouping, store)
 
 
 @findings.command()
@@ -163,17 +190,25 @@ def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False)
 def excuse(code: int, store: Path, *, since: str) -> int:
     """Exit with a test's exit CODE, or with 0 if it failed for known findings only.
 
+    The exit code is 2 if the test's other runs would not have passed by themselves, as after an outage.
+
     \b
     For a CI job:
         splitbrain run ./db.toml || splitbrain findings excuse $? --since 1h
     """  # noqa: D301  click takes the character itself for "don't wrap"
+    from ..conclusion.stored import conclude_again
+    from ..search.known_bugs import marks_for_search
+
     if code != INVALID or not store.is_dir():
         return code
+    marks_for_search(store, before=since)
     with open_findings(store) as (_, found):
         shown = [each for each in found if each.last.at >= since]
     for finding in shown:
         emit(f"This failure is the finding {finding.id}: {state_of(finding)}")
-    return VALID if shown and all(each.state == "known" for each in shown) else code
+    summary = conclude_again(store, shown, since)
+    emit(summary.reason)
+    return summary.exit_code
 
 
 @findings.command()
@@ -215,6 +250,8 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> Non
     ID, at most three of those are shrunk, and none that was shrunk before or is of a running system.
     """
     _check_platform("shrink")
+    from ..search.real.shrink_run import MAX_REAL_SHRINKS
+
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or [
             each for each in found if each.state in OPEN_STATES
@@ -235,21 +272,16 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> Non
 
 def _shrink_plan(finding: Finding, seconds: float | None, *, is_named: bool) -> bool:
     """Shrink the plan of a real finding, if that is due; return whether it was."""
-    from ..backends.capabilities import FOREIGN, can
-    from ..judging.signatures import read_shrunk
+    from ..search.real.shrink_run import can_be_shrunk, is_worth_shrinking
     from ..spec.record import read_record
-    from ..spec.resolve import resolve
     from .shrink import how_to_shrink
     from .shrink_real import shrink_real
 
     run = RunDirectory(finding.replay)
-    spec = read_record(run).spec
-    if not is_named and (spec.endpoints or UNDER in finding.id or finding.kind in read_shrunk(run)):
+    if not is_named and not is_worth_shrinking(run, finding.id, finding.kind):
         return False
-    if spec.plan.trials or not can(resolve(spec).system, FOREIGN):
-        if is_named:
-            raise UsageError(f"{finding.id} was seen on real processes only; {how_to_shrink(run)}")
-        return False
+    if not can_be_shrunk(read_record(run).spec):
+        raise UsageError(f"{finding.id} was seen on real processes only; {how_to_shrink(run)}")
     emit(f"{finding.id}: {finding.sentence}")
     options = {"seconds": seconds or REAL_SHRINK_SECONDS, "kind": finding.kind, "runs": None, "output": None}
     shrink_real(run, options, json_output=False)
@@ -287,8 +319,10 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
                 if night
                 else f"{finding.id}: {state_of(finding)}"
             )
-    failed = {name for night in nights for name in (*night.showed, *[night.finding] * night.is_failing)}
-    with open_findings(store) as (_, found):
+    failed = {night.finding for night in nights if night.is_failing}
+    with open_findings(store) as (index, found):
+        grouping = Grouping(index, datetime.now(UTC).date())
+        failed.update(name for night in nights for name in grouping.of_run(night.where, night.showed))
         wanting = {name for each in found if each.state in OPEN_STATES for name in (each.id, *each.also)}
     if json_output:
         emit(json.dumps({"findings": to_json(nights)}))

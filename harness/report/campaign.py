@@ -12,6 +12,7 @@ from .code_changes import changes_file
 from .explore import extent_in_words
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
+from .tested import not_tested_in_words
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined
 
@@ -84,6 +85,9 @@ def render_campaign(
     commands = [f"report: {summary['folder']}/report.html"]
     commands += [f"settle: {command}" for command in summary.get("settle", ())]
     commands += [
+        f"outage: {outage['run']}" for outage in summary.get("cleared_outages", ())[:MAX_BRIEF_LIMITS]
+    ]
+    commands += [
         f"changed since the campaign before: {changes_file(Path(summary['folder']), each['system'])}"
         for each in summary.get("systems", ())
         if each["changed"] and shown
@@ -122,6 +126,8 @@ def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
             f"Canaries (bugs that are planted to prove that the campaign can find one): {detected} of "
             f"{len(canaries)} detected."
         )
+    if verbose or summary["valid"] is not False:
+        yield from left_out(summary)
     bounds = [each["told"] for each in summary["bounds"] if verbose or each["state"] != "kept"]
     limits = [each for each in (*bounds, *summary["doubts"]) if each not in summary["reason"]]
     yield from limits[: None if verbose else MAX_BRIEF_LIMITS]
@@ -129,6 +135,18 @@ def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
         yield from (f"{name}: {extent}" for name, extent in looked(summary["tests"]))
     elif len(limits) > MAX_BRIEF_LIMITS:
         yield f"--verbose lists {plural(len(limits) - MAX_BRIEF_LIMITS, 'more limit')}."
+
+
+def left_out(summary: Mapping[str, Any]) -> Iterator[str]:
+    """Say what the real tests did not test, and tell of the outages that did not come back."""
+    for test in summary["tests"]:
+        if sentence := not_tested_in_words(test.get("not_tested", {})):
+            yield f"{what(test)}. {sentence}"
+    if outages := summary.get("cleared_outages"):
+        yield (
+            f"{plural(len(outages), 'run')} had an outage that did not come back when the run was repeated. "
+            f"In {outages[0]['test']}: {outages[0]['reason']}"
+        )
 
 
 def looked(tests: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str]]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..findings.catalog import OPEN_STATES
-from .campaign import change_of, covered, duration, heading_of, is_failing, looked, rate_of, what
+from .campaign import change_of, covered, duration, heading_of, is_failing, left_out, looked, rate_of, what
 from .pages import render
 from .verdict import WORDS
 
@@ -49,9 +49,10 @@ def render_campaign_page(summary: Mapping[str, Any], *, served: bool = False) ->
         ],
         tests=[{**each, "what": what(each)} for each in [*summary["tests"], *summary["canaries"]]],
         looked=list(looked(summary["tests"])),
+        doubts=[*summary["doubts"], *left_out(summary)],
         faults=faults,
         coverage=coverage,
-        **{name: summary[name] for name in ("store", "plan", "runs", "reason", "doubts", "failed")},
+        **{name: summary[name] for name in ("store", "plan", "runs", "reason", "failed")},
     )
 
 

@@ -54,6 +54,8 @@ def render_search(
         undecided += wrap(sentence, width, GAP) if sentence not in verdict["reason"] else ()
     to_settle = [each["settle"] for each in verdict.get("suspicions", ()) if each["settle"]]
     reports += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
+    outages = [outage["run"] for outage in verdict.get("suspicions", ()) if outage["state"] == "cleared"]
+    reports += [f"outage: {run}" for run in outages[:MAX_SEEDS_LISTED] if run]
     if not verdict["violations"]:
         sentences = _covered(verdict)
         if cut_off := verdict.get("cut_off"):

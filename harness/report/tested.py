@@ -31,8 +31,10 @@ def exposure_in_words(exposure: Mapping[str, int]) -> str:
 
 
 def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
-    """Return one sentence on the faults, roles and values that were left out, or "" if none was."""
+    """Name the workloads, faults, roles and values that were left out, or "" if none was."""
     clauses = []
+    if workloads := [name.rpartition(":")[2] for name in not_tested.get("workloads", ())]:
+        clauses.append(f"the workload{'s' * (len(workloads) > 1)} {listed(workloads)}")
     if faults := [name.rpartition(":")[2] for name in not_tested.get("faults", ())]:
         clauses.append(f"the fault{'s' * (len(faults) > 1)} {listed(faults)}")
     by_roles = defaultdict(list)

@@ -79,6 +79,7 @@ class Course:
     """When it ended, in nanoseconds since the run began."""
     lost: str = ""
     """Why the run could not go on: a host was lost, or a program broke its protocol."""
+    lost_hosts: tuple[str, ...] = ()
 
 
 def paced_operations(spec: RunSpec, workload: Workload) -> Liftable:
@@ -178,6 +179,7 @@ class Phases:
         self.exits: list[NodeExited] = []
         self.remarks: list[str] = []
         self.lost = ""
+        self.lost_hosts: tuple[str, ...] = ()
         self.next_progress = 0
         self.longest_stall = self._last_turn = 0
         """The longest time between two turns of the loop."""
@@ -263,7 +265,14 @@ class Phases:
     def course(self) -> Course:
         """End the operations that are still open, and return how the run went."""
         self.act(self.interpreter.abandon(self.backend.now()))
-        return Course(tuple(self.exits), self.cut_short, tuple(self.remarks), self.backend.now(), self.lost)
+        return Course(
+            tuple(self.exits),
+            self.cut_short,
+            tuple(self.remarks),
+            self.backend.now(),
+            self.lost,
+            self.lost_hosts,
+        )
 
     def act(self, actions: Iterable[Action]) -> None:
         """Carry out what the interpreter asks for."""
@@ -291,6 +300,7 @@ class Phases:
             return
         if isinstance(event, HostLost):
             nodes = " and ".join(event.nodes)
+            self.lost_hosts += (event.host,)
             self.lost = self.lost or f"The host {event.host} was lost, and {nodes} with it: {event.why}."
         if isinstance(event, Aborted):
             self.lost = self.lost or event.why

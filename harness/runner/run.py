@@ -211,6 +211,7 @@ class _Session:
             ended=course.ended,
             interrupted=course.interrupted,
             lost=course.lost,
+            lost_hosts=course.lost_hosts,
             stopped=stopped,
             faults=tuple(phases.nemesis.status.records),
             nodes=nodes,

@@ -60,6 +60,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The violation that stopped it, if one did."""
     lost: str = ""
     """Which host was lost, if one was; that ended it too."""
+    lost_hosts: tuple[str, ...] = ()
     faults: tuple[FaultRecord, ...] = ()
     nodes: tuple[NodeRecord, ...] = ()
     """Each start and end of a real process."""

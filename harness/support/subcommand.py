@@ -42,12 +42,20 @@ class Subcommand:
     has all our modules already, and so saves a second of processor time.
     """
 
-    def __init__(self, words: Iterable[str], store: Path, seconds: float, main: Main | None = None) -> None:
+    def __init__(
+        self,
+        words: Iterable[str],
+        store: Path,
+        seconds: float,
+        main: Main | None = None,
+        *,
+        takes_store: bool = True,
+    ) -> None:
         self.store = store
         self._limit = seconds + GRACE_SECONDS
         self._deadline = monotonic() + self._limit
         self._output, self._log = tempfile.TemporaryFile(), tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes them
-        words = [*words, "--store", str(store), "--json"]
+        words = [*words, *(["--store", str(store)] if takes_store else []), "--json"]
         self._process: subprocess.Popen[bytes] | _Fork
         with _lock_to_pass_on(store) as locks:
             if main is not None and _has_one_thread():

@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.campaign import outages, runs
+from splitbrain.campaign import absent_hosts
 from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.real import Searches
 from splitbrain.main import main
 
 PLAN = 'runs = 3\n[[tests]]\nsystem = "kv"\non = "ssh"\nfaults = "none"\nhosts = {}\n'
@@ -17,7 +18,7 @@ PLAN = 'runs = 3\n[[tests]]\nsystem = "kv"\non = "ssh"\nfaults = "none"\nhosts =
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(outages, "FIRST_PAUSE_SECONDS", 0.0)
+    monkeypatch.setattr(absent_hosts, "FIRST_PAUSE_SECONDS", 0.0)
 
 
 @pytest.fixture
@@ -27,14 +28,15 @@ def campaign(monkeypatch, capfd):
     def carry_out(script, *words):
         seeds, absent = [], iter(script)
 
-        def deploy(test, run, _store):
-            if test.canary:
-                return replace(run, verdict="invalid")
+        def run_slice(_searches, runs, piece, report):
+            run = runs.begun(piece.number)
+            if run.bugs:  # the canary
+                return report(replace(run, verdict="invalid"))
             seeds.append(run.seed)
             host, verdict = next(absent, None) or ("", "valid")
-            return replace(run, verdict=verdict, away={host: "no answer"} if host else {})
+            return report(replace(run, verdict=verdict, away={host: "no answer"} if host else {}))
 
-        monkeypatch.setattr(runs, "deploy_one", deploy)
+        monkeypatch.setattr(Searches, "run_slice", run_slice)
         Path("night.toml").write_text("seed = 0\n" + PLAN.format('["h1", "h2"]'))
         code = main(["campaign", "night.toml", "--json", *words])
         return code, json.loads(capfd.readouterr().out), seeds

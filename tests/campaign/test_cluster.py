@@ -53,6 +53,24 @@ def test_the_runs_of_a_worker_that_is_lost_are_done_again_and_failures_come_back
 
 
 @pytest.mark.slow
+@pytest.mark.cluster
+def test_a_slice_whose_worker_is_lost_keeps_the_failures_that_it_has_reported(cluster, tmp_path):
+    (tmp_path / "night.toml").write_text(f'runs = 2\nseed = 0\n{SEEDED}on = "local"\njobs = 1\n')
+    campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)
+    campaign = campaign._replace(tests=campaign.tests[:1])
+    workers = [worker.pid for worker in cluster.workers.values()]
+
+    def lose_the_workers(_schedule, run):
+        while run and workers:
+            os.kill(workers.pop(), signal.SIGKILL)
+
+    conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lose_the_workers)
+    first, second = (run for run in read_runs(campaign.folder) if not run.is_follow_up)
+    assert (first.seed, first.verdict, second.seed) == (0, "invalid", 1)
+    assert is_run(campaign.store / first.where)
+
+
+@pytest.mark.slow
 def test_a_worker_with_other_code_is_refused(cluster, tmp_path, monkeypatch):
     (tmp_path / "night.toml").write_text(f"runs = 60\nseed = 0\n{SEEDED}")
     campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)

@@ -26,12 +26,18 @@ class Night:
 
     def go(self, most=10_000):
         while len(self.done) < most and (simulated := self.schedule.turn()) is not None:
-            for number in self.schedule.numbers(simulated=simulated):
+            for number in self.schedule.numbers() if simulated else self.numbers_of_slices():
                 self.over(number)
                 self.now += self.seconds / (2 if simulated else 1)
                 if len(self.done) >= most:
                     break
         return Counter(number % len(self.schedule.shares) for number in self.done)
+
+    def numbers_of_slices(self):
+        for piece in self.schedule.slices():
+            for case in range(min(piece.cases, round(piece.seconds / self.seconds))):
+                yield piece.number + case * len(self.schedule.shares)
+            self.schedule.slice_over(piece)
 
     def over(self, number, **more):
         self.done.append(number)
@@ -61,6 +67,13 @@ def test_a_campaign_ends_when_its_hours_are_over():
     night = Night(SIMULATED, hours=0.01)
     assert night.go() == {0: 72}
     assert night.now == pytest.approx(36)
+
+
+@pytest.mark.parametrize("hours", [0.1, 8])
+def test_slices_leave_each_real_test_its_share_of_a_short_or_a_long_night(hours):
+    night = Night(REAL, REAL, plan.Test(system="kv", on="local", weight=2), seconds=10, hours=hours)
+    assert night.go() == pytest.approx({0: 90 * hours, 1: 90 * hours, 2: 180 * hours}, rel=0.05)
+    assert len(set(night.done)) == len(night.done)
 
 
 def test_canaries_come_first_and_end_with_their_conviction():

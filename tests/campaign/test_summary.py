@@ -94,7 +94,7 @@ def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
 
 
 def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
-    summary = conclude(BOTH, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
+    summary = conclude(BOTH, VALID, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
     assert (
         summary["exit_code"],
         ("The runs that failed with a known finding also had violations of the kind LIVE")
@@ -102,6 +102,34 @@ def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclu
     ) == (
         0,
         True,
+    )
+
+
+@pytest.mark.parametrize(("excused", "valid", "code"), [(1, 0, 2), (10, 1, 2), (9, 1, 0)])
+def test_excused_runs_are_counted_and_are_no_evidence_for_a_pass(conclude, excused, valid, code):
+    plan = KNOWN.format(what=f'finding = "{LOST_ID}"', until="2026-11-21")
+    summary = conclude(*[LOST] * excused, *[VALID] * valid, plan=plan)
+    assert (summary["exit_code"], summary["excused"]) == (code, excused)
+    assert f"Known findings excuse {excused} failed run" in summary["reason"]
+
+
+def test_a_cluster_that_never_came_up_is_no_error_of_ours(conclude):
+    summary = conclude(
+        {"verdict": "failed", "reason": "No port.", "causes": ("never-came-up",)}, plan='on = "local"'
+    )
+    assert (summary["exit_code"], summary["reason"]) == (2, "raft on local could not be run: No port.")
+
+
+def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
+    run = {**VALID, "workload": "kv", "faults": ("kill", "pause"), "tested": ("kill",)}
+    summary = conclude(run, plan='on = "local"\nfaults = "kill,pause"')
+    not_tested = summary["tests"][0]["not_tested"]
+    assert (not_tested["faults"], {"kv", "register"} & {*not_tested["workloads"]}) == (
+        ["pause"],
+        {"register"},
+    )
+    assert all(
+        "Not tested: the workloads" in render(summary) for render in (render_campaign, render_campaign_page)
     )
 
 
@@ -124,13 +152,13 @@ def test_nothing_is_green_while_the_canary_lives(conclude):
     ],
 )
 def test_what_is_known_is_expected_until_its_day_and_excuses_nothing_else(conclude, what, until, run, code):
-    assert conclude(run, plan=KNOWN.format(what=what, until=until))["exit_code"] == code
+    assert conclude(run, VALID, plan=KNOWN.format(what=what, until=until))["exit_code"] == code
 
 
 @pytest.mark.parametrize(("known", "code"), [(LOST_ID, 0), (f"{LOST_ID}-crash", 0), (f"{STALE_ID}-crash", 1)])
 def test_a_plan_may_know_a_finding_by_an_old_id(conclude, known, code):
     plan = KNOWN.format(what=f'finding = "{known}"', until="2026-11-21")
-    assert conclude(LOST, plan=plan, needs="crash")["exit_code"] == code
+    assert conclude(LOST, VALID, plan=plan, needs="crash")["exit_code"] == code
 
 
 @pytest.mark.parametrize("needs", ["", "crash"])
@@ -153,9 +181,9 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
     )
     names = [finding.id for finding in fingerprints("raft", run)][:known]
     plan = "".join(KNOWN.format(what=f'finding = "{name}"', until="2026-11-21") for name in names)
-    summary = conclude(run, plan=plan)
+    summary = conclude(run, VALID, plan=plan)
     assert (summary["exit_code"], len(summary["findings"])) == (code, 2)
-    assert ("1 of 1 run failed" in summary["reason"]) == bool(code)
+    assert ("1 of 2 runs failed" in summary["reason"]) == bool(code)
 
 
 @pytest.mark.parametrize("days_ago", [1, -1])

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.conclusion.stored import record_conclusion
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
 
@@ -50,3 +51,32 @@ def test_only_a_test_that_failed_for_known_findings_is_excused(finding):
     assert [excuse(1), excuse(2), excuse(70), excuse(1, since="2999-01-01")] == [0, 2, 70, 1]
     main(["findings", "known", finding, "--until=2000-01-01", "--in-repo"])
     assert excuse(1) == 1
+
+
+@pytest.mark.parametrize(("doubts", "valid_runs", "code"), [([], 5, 0), (["An outage."], 5, 2), ([], 0, 2)])
+def test_a_known_finding_covers_no_doubt_of_its_search(finding, doubts, valid_runs, code):
+    main(["findings", "known", finding, "--until=2999-01-01"])
+    record_conclusion(STORE, {"valid": False, "doubts": doubts, "valid_runs": valid_runs, "invalid_runs": 1})
+    assert excuse(1) == code
+
+
+@pytest.mark.slow
+def test_a_series_goes_on_past_a_known_finding_and_is_no_pass_if_every_run_has_it(finding, capfd):
+    main(["findings", "known", finding, "--until=2999-01-01"])
+    assert (
+        main(
+            [
+                "run",
+                VOLATILE,
+                "--on=sim",
+                "--faults=kill",
+                "--time-limit=8",
+                "--rate=20",
+                "--seed=1",
+                "--runs=2",
+            ]
+        )
+        == 1
+    )
+    assert "INVALID  2 of 2 runs had a violation." in capfd.readouterr().out
+    assert excuse(1) == 2

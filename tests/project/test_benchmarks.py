@@ -29,6 +29,7 @@ AT_NIGHT = {
     "deployment": f"{shlex.quote(sys.executable)} --rounds 1 -- kv",
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
+    "known_bugs": "kv --pairs 1 --runs 30",
     "mutants": "fast --sample 2 --seed 1",
     "predicates": "300",
     "published_bugs": "celery --tries 1 --seconds 5 --jobs 1",

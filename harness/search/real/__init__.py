@@ -28,11 +28,11 @@ A search has time for only dozens of real runs, so it does not leave them all to
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.
 - If a run shows something new, it tries variations of that run. New means another kind of log line or error,
   another crash point, or more changes of leader.
-
-The search plans its runs to end within `--time-limit`, judging by how long the earlier runs took. Once it is
+ The search plans its runs to end within `--time-limit`, judging by how long the earlier runs took. Once it is
 10 % over `--time-limit`, it cuts off the remaining runs. A run that is cut off counts only if it shows a
-violation or an outage. If `--time-limit` may be too short for one run to start and to prove an outage, the
-command says so at the start, and still finishes its first run.
+violation, or seems to have an outage. Our deadline may be all that is wrong with it, so that run is always
+repeated in full. If `--time-limit` may be too short for one run to start and to prove an outage, the command
+says so at the start, and still finishes its first run.
 
 A run with an outage that it could not prove is repeated (`follow_up.py`), as soon as `agenda.py` allows.
 """

@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...faults.plan import Plan
+from ...support.typed_json import from_json, to_json
+from .cases import RealCase
+from .follow_up import PlannedRun
 
 if TYPE_CHECKING:
-    from .cases import RealCase
-    from .follow_up import PlannedRun
+    from ...runner.prepare import RunOptions
+    from ...store.run_journals import RunResult
     from .progress import Progress
 
 SHARE_WHILE_IT_MAY_PASS, SHARE_OTHERWISE = 0.35, 0.2
 """The share of a search's time that follow-ups may take, while there is time for new cases."""
+VARIED = ("workload", "workload_options", "nodes", "settings", "rate", "concurrency", "operation_timeout")
+"""The options in which the cases of one search differ."""
 
 
 class FollowUp(NamedTuple):
@@ -21,6 +29,38 @@ class FollowUp(NamedTuple):
     seconds: float
     needs_the_machine: bool
     """Whether no other cluster may run meanwhile, because the machine was busy."""
+    is_owed: bool = False
+    """Whether it is made however late it is, since we cut its run off or have put it off once already."""
+
+    def to_json(self) -> dict[str, Any]:
+        """Return what a journal keeps, so that another process can make this run."""
+        planned = self.planned
+        return {
+            "options": {name: to_json(getattr(planned.options, name)) for name in VARIED},
+            "plan": to_json(planned.plan),
+            "number": planned.number,
+            "has_control": planned.has_control,
+            "seconds": round(self.seconds, 1),
+            "needs_the_machine": self.needs_the_machine,
+        }
+
+    @staticmethod
+    def due_after(run: RunResult, fixed: RunOptions) -> FollowUp:
+        """Return the follow-up that a line of a journal has. `fixed` are the options of its search."""
+        stored = run.follow_up
+        varied: dict[str, Any] = {
+            name: tuple(value) if isinstance(value := stored["options"][name], list) else value
+            for name in VARIED
+        }
+        options = replace(fixed, seed=run.seed, **varied)
+        plan = from_json(Plan, stored["plan"], f"The follow-up of the run with seed {run.seed}")
+        return FollowUp(
+            RealCase(run.seed, run.workload, options.nodes, {}, is_heavy=False),
+            PlannedRun(options, plan, stored["number"], stored["has_control"]),
+            stored["seconds"],
+            stored["needs_the_machine"],
+            is_owed=True,
+        )
 
 
 class Agenda:
@@ -44,10 +84,12 @@ class Agenda:
     @property
     def may_pass(self) -> bool:
         """Whether the search can still be valid. Otherwise a follow-up can only add a finding."""
-        return not (self._has_given_up or self._progress.findings)
+        return not (self._has_given_up or self._progress.has_new_finding)
 
     def due(self, seconds_left: float, *, has_new_cases: bool) -> FollowUp | None:
         """Return the follow-up that should be the next run, if any."""
+        if self.may_pass and (owed := next((waiting for waiting in self._waiting if waiting.is_owed), None)):
+            return owed
         first = next((waiting for waiting in self._waiting if waiting.seconds <= seconds_left), None)
         if first is None:
             return None

@@ -35,6 +35,8 @@ TAIL_SECONDS = 0.3
 HARSH_TAIL_SECONDS = 1.2
 """Nobody waits for the system to recover from a harsh case, but it mostly does so within this time."""
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
+SKIPPED_OUTAGE = "skipped outage"
+"""The `length` of an episode in which the clocks are moved forward."""
 DENSE = "dense"
 """The `length` of an episode whose faults don't wait for each other, and so may hide each other."""
 
@@ -92,6 +94,18 @@ class RealCase:
     def is_dense(self) -> bool:
         """Whether its faults may hide each other, so that only its run can tell which of them were tested."""
         return self.load is not None or any(episode.length == DENSE for episode in self.episodes)
+
+    @property
+    def fault_seconds(self) -> float:
+        """About how many true seconds its faults take."""
+        if self.load is not None:
+            return self.load.seconds
+        return sum(episode.seconds for episode in self.episodes if episode.length != SKIPPED_OUTAGE)
+
+    @property
+    def draws_its_plan(self) -> bool:
+        """Whether its run gets only the options, and draws the plan again from those."""
+        return False
 
     def options(self, space: RealSpace) -> RunOptions:
         """Return the options of its run, except for the plan."""

@@ -1,4 +1,4 @@
-"""Repeats a real run whose outage was not proved, so that it is proved or cleared. Campaigns use it too.
+"""Repeats a real run whose outage was not proved, so that it is proved or cleared.
 
 The follow-up has the same seed, settings and faults. A fault under which the system did not serve lasts long
 enough for a proof, and the run waits for the recovery. If the machine was busy, the clients are more patient.
@@ -58,6 +58,7 @@ class PlannedRun:
     has_control: bool = False
     is_futile: bool = False
     """Whether an earlier follow-up has had the same outage under the same conditions."""
+    draws_its_plan: bool = False
 
     @property
     def is_worth_running(self) -> bool:
@@ -67,7 +68,7 @@ class PlannedRun:
     def follow_up(self, verdict: Mapping[str, Any], system: type[System], timeout: float) -> PlannedRun:
         """Return what to run after this has ended with a verdict. `timeout` is that of the usual clients."""
         context = verdict.get("context") or {}
-        options = replace(self.options, faults=None, plan=None, time_limit=None)
+        options = for_a_plan(self.options)
         plan = structs.replace(self.plan, recovery=max(self.plan.recovery, system.recovery))
         # An outage of single nodes gets as long as their start, which the first follow-up doesn't spend.
         patience = max(
@@ -92,13 +93,20 @@ class PlannedRun:
         """Start it in a store of its own. It is expected to take at most some seconds."""
 
         def words(plan: Plan, store: Path) -> Iterable[str]:
-            return run_words(replace(self.options, plan=write_plan(store / "plan.json", plan)))
+            if self.draws_its_plan:
+                return run_words(self.options)
+            return run_words(replace(for_a_plan(self.options), plan=write_plan(store / "plan.json", plan)))
 
         if not self.has_control:
             return Subcommand(words(self.plan, folder), folder, seconds, main)
         beside = folder / ".control"
         control = Subcommand(words(Plan(self.plan.seed, seconds, 0.0), beside), beside, seconds, main)
         return _ControlledRun(words(self.plan, folder), folder, seconds, main, control)
+
+
+def for_a_plan(options: RunOptions) -> RunOptions:
+    """Return some options without those whose place a plan takes."""
+    return replace(options, faults=None, plan=None, time_limit=None, fault_interval=None)
 
 
 def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:

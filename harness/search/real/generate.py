@@ -30,7 +30,7 @@ from ...faults.kinds.process import Blackout, Kill, Pause, PowerCut
 from ...faults.plan import PlannedFault
 from ...servers.faults.administration import Maintenance, throughout
 from ...servers.faults.upgrade import Upgrade
-from .cases import Episode, RealCase
+from .cases import SKIPPED_OUTAGE, Episode, RealCase
 from .chases import CHASE, chase
 from .points import Points
 
@@ -46,7 +46,7 @@ OUTAGE, OUTAGE_LENGTH, OUTAGE_PERIOD = "outage", (4.5, 6.0), 6
 than the others retain, and has to catch up from a snapshot."""
 OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
 """Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
-SKIPPED_OUTAGE, SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = "skipped outage", 0.25, (150.0, 3600.0, 900.0)
+SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = 0.25, (150.0, 3600.0, 900.0)
 """With `--skip-idle`, some cases are one outage in which sessions, leases and retry budgets run out."""
 SKIPPING_SPEED = 30
 """A cautious guess at how many of the nodes' seconds pass in a true one."""

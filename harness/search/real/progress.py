@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from ...conclusion.tally import Tally, Undecided
+from ...findings.fingerprint import fingerprints
+from ...judging.elections import two_leaders_in
 from ...support.internal_errors import OptionalSteps
+from .coverage import leader_changes
 from .points import Points
 
 if TYPE_CHECKING:
@@ -16,6 +21,7 @@ if TYPE_CHECKING:
 
     from ...faults.plan import Plan
     from ...findings.fingerprint import Fingerprint
+    from ...findings.known import Marks
     from ...store.run_journals import RunResult
     from .cases import RealCase
     from .coverage import Feature
@@ -49,6 +55,31 @@ class CaseRun:
             return []
         return [self.finding, *self.other_findings]
 
+    def with_verdict(self, verdict: Mapping[str, Any], ended: float, marks: Marks) -> CaseRun:
+        """Return the run once it has `ended`, with what `splitbrain run --json` printed."""
+        found = fingerprints(self.result.system, verdict.get("violations") or ())
+        findings = [marks.applied_to(fingerprint, self.result.faults) for fingerprint in found]
+        context, coverage = verdict.get("context") or {}, verdict.get("coverage", {})
+        occurrences = context.get("faults", ())
+        result = structs.replace(
+            self.result.with_verdict(verdict, *(finding.id for finding in findings)),
+            seconds=round(ended - self.ended, 3),
+            was_overloaded="busy" in context or bool(self.plan.safety_only),
+            tested=tuple(sorted({fault["fault"] for fault in occurrences if fault.get("took_effect", True)})),
+        )
+        return replace(
+            self,
+            result=result,
+            ended=ended,
+            finding=next(iter(findings), None),
+            other_findings=findings[1:],
+            leader_changes=leader_changes(verdict),
+            two_leaders=two_leaders_in(verdict.get("remarks", ())),
+            hit=coverage.get("hit", {}),
+            not_tested=coverage.get("not_tested", {}),
+            occurrences=occurrences,
+        )
+
 
 @dataclass
 class Progress:
@@ -70,6 +101,10 @@ class Progress:
     optional: OptionalSteps = field(default_factory=OptionalSteps)
     stuck: str = ""
     """The error that ended the search early, if one did."""
+    has_new_finding: bool = False
+    """Whether a run has shown a finding that is not marked as known."""
+    unsettled: Sequence[RunResult] = ()
+    """The runs of earlier slices of the search whose outages are still open."""
 
     @property
     def findings(self) -> dict[str, list[CaseRun]]:
@@ -90,7 +125,9 @@ class Progress:
     @property
     def tally(self) -> Tally:
         """The sums over the runs so far."""
-        tally = Tally.of((case_run.result for case_run in self.case_runs), interrupted=self.interrupted)
+        tally = Tally.of(
+            [*self.unsettled, *(case_run.result for case_run in self.case_runs)], interrupted=self.interrupted
+        )
         tally.stuck = self.stuck
         return tally
 

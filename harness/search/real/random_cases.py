@@ -8,7 +8,7 @@ their effects mostly get the simulator's cases, which have weather and scenarios
 
 from __future__ import annotations
 
-from functools import cached_property
+from functools import cache, partial
 from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from .cases import RealCase
-    from .search import CaseRun, Progress
+    from .progress import CaseRun, Progress
     from .space import RealSpace
 
 MUTATED_SHARE = 0.3
@@ -34,7 +34,6 @@ WARM_UP_RUNS = 6
 """In the first runs everything is new, so none is mutated before this many have ended."""
 EPISODES_PERIOD = 16
 """Beside dense cases, one in so many has episodes. It takes as long as three of them."""
-BLOCK_SEEDS = 100
 RUNS_KEPT = 3
 """How many runs are kept of each finding, and of each reason for which runs were undecided."""
 
@@ -43,25 +42,32 @@ class RandomCases:
     """Never runs out of cases. It records in `progress` what their runs showed."""
 
     def __init__(self, space: RealSpace, seed: int, progress: Progress) -> None:
-        self._space, self._progress = space, progress
-        self._generator = CaseGenerator(space, seed, progress.points)
+        self._progress = progress
+        self._ended = 0
+        self.begin(space, seed)
+
+    def begin(self, space: RealSpace, seed: int) -> None:
+        """Start with the first case of a space. That happens again if a host turns out to lack a fault."""
+        self._space = space
+        self._generator = CaseGenerator(space, seed, self._progress.points)
         self._random = Random(seed)
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
         self._has_dense = has_dense_cases(space)
         self._turns = count()
         self._untested = list(space.faults)
+        # Its pilot runs take seconds, during which the first case can run.
+        self._dense = cache(partial(DenseCases, space))
 
-    @cached_property
-    def _dense(self) -> DenseCases:
-        """Its pilot runs take seconds, during which the first case can run."""
-        return DenseCases(self._space)
+    def go_on_from(self, seed: int) -> None:
+        """Give the next case this seed, and keep all that was learnt."""
+        self._generator.seeds = count(seed)
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
         turn = next(self._turns)
         if self._has_dense and turn % EPISODES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
-            return self._dense.case(next(self._generator.seeds), seconds, wanted)
+            return self._dense().case(next(self._generator.seeds), seconds, wanted)
         if self._has_dense:
             return calmed(self._space, self._episodes(turn, seconds, may_be_heavy=False))
         if special := _special_case(self._generator, turn, seconds):
@@ -74,7 +80,7 @@ class RandomCases:
         if not turn:
             # With the default settings, so that a first finding owes nothing to an unusual one.
             return self._generator.fresh(seconds, is_plain=True)
-        if self._corpus and len(progress.case_runs) >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
+        if self._corpus and self._ended >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.
             weights = [sum(1 / progress.seen[feature] ** 2 for feature in found) for _, found in self._corpus]
             parent, _ = self._random.choices(self._corpus, weights)[0]
@@ -91,6 +97,7 @@ class RandomCases:
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
         progress, case = self._progress, case_run.case
+        self._ended += 1
         if case_run.result.verdict == "valid":
             tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}
             if not case.is_dense:  # its run passes only if each took effect, and it knows their aims
@@ -107,7 +114,7 @@ class RandomCases:
         if not features <= progress.seen.keys():
             progress.last_new = len(progress.case_runs)
             # Mutants of other runs would mostly fail in the same way.
-            if case_run.result.verdict == "valid" and not case.is_dense:
+            if case_run.result.verdict == "valid" and case.episodes and not case.is_dense:
                 self._corpus.append((case, features))
         progress.seen.update(features)
         points = verdict.get("coverage", {}).get("crash_points", ())
@@ -127,16 +134,3 @@ def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCa
     number, place = divmod(turn, len(a_round))
     make = a_round[place]
     return make(generator, number, seconds) if make else None
-
-
-def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:
-    """Return the case of a seed for independent runs, such as those of a campaign.
-
-    The seeds of one block share a generator, so together they cover its combinations as a search does.
-    """
-    last = seed % BLOCK_SEEDS
-    if has_dense_cases(space) and last % EPISODES_PERIOD:
-        return DenseCases(space).case(seed, seconds)
-    generator = CaseGenerator(space, seed - last)
-    cases = [_special_case(generator, turn, seconds) or generator.fresh(seconds) for turn in range(last + 1)]
-    return cases[-1]

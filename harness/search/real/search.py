@@ -4,68 +4,58 @@ from __future__ import annotations
 
 import shutil
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
+from itertools import chain
+from math import inf
 from pathlib import Path
-from statistics import median
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import structs
 
 from splitbrain.systems.contract import SECOND
 
 from ...conclusion.suspicions import has_outage
-from ...errors import HarnessError, UndecidedError, UsageError, writing
-from ...findings.fingerprint import fingerprints
-from ...judging.elections import two_leaders_in
+from ...errors import HarnessError, UndecidedError, UsageError
+from ...findings.known import NO_MARKS, Marks
 from ...judging.judge import judge_and_keep
 from ...judging.rules.thresholds import real_patience
 from ...judging.signatures import HEADLINE, hidden_shape
 from ...plugins.revisions import revision_of
 from ...runner.run import FAILED_START
-from ...runner.unfinished import scratch_store, with_what_was_recorded
+from ...runner.unfinished import runs_in, scratch_store, with_what_was_recorded
 from ...spec.options import run_words
-from ...store.directory import RunDirectory, move_run
-from ...store.run_journals import FAILED, RunResult, record_runs
+from ...store.directory import RunDirectory
+from ...store.run_journals import FAILED, RunResult
 from ...support.internal_errors import internal_error
 from ...support.typed_json import to_json
 from ...support.workers import cores
+from ...verdict import Cause
 from .agenda import Agenda, FollowUp
-from .coverage import leader_changes
+from .budget import OVERTIME_FACTOR, START_SECONDS, Overhead
+from .budget import Budget as Budget  # noqa: PLC0414  whoever makes a search takes it from here
 from .dense import has_dense_cases
-from .follow_up import PLAN_FILE, PlannedRun, was_swamped
-from .generate import SKIPPED_OUTAGE
+from .follow_up import PLAN_FILE, PlannedRun, for_a_plan, was_swamped
 from .progress import CaseRun as CaseRun  # noqa: PLC0414  sources of cases take both from here
 from .progress import Progress as Progress  # noqa: PLC0414
 from .random_cases import RandomCases
+from .records import Records, StoreRecords
 from .runs import OF_DENSE_CASES, OF_SERVERS, Capacity, write_plan
+from .usual_cases import UsualCases
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from ...runner.prepare import RunOptions
     from ...support.subcommand import Subcommand
     from .cases import RealCase
+    from .source import CaseSource
     from .space import RealSpace
 
 POLL_SECONDS = 0.05
-START_SECONDS = 3.0
-"""Approximate overhead of a run beyond its plan."""
 MOST_FAILURES = 5
-OVERTIME_FACTOR = 1.1
-"""Runs that go on after this many times the search's time are cut off. They then need a moment to end."""
-
-
-@dataclass(frozen=True)
-class Budget:
-    """When a search ends, and how many clusters it runs at once. None is no limit; for `jobs`, by load."""
-
-    seconds: float | None = None
-    runs: int | None = None
-    jobs: int | None = None
-    overtime: float = 0.0
-    """Further seconds that the search may take because it follows up outages."""
 
 
 class _Running(NamedTuple):
@@ -76,23 +66,19 @@ class _Running(NamedTuple):
     needs_the_machine: bool
 
 
-class CaseSource(Protocol):
-    """Where the cases of a search come from: `random_cases.py`, or a sweep."""
-
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
-        """Return a case whose faults should fit into `seconds`, or None if there is none until a run ends."""
-
-    def keeps(self, case_run: CaseRun) -> bool:
-        """Return whether the run of a case stays in the store."""
-
-    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
-        """Take the result of a case. `run` is its directory, if it has one; it may be gone afterwards."""
-
-
 class RealSearch:
-    """One search. Each run gets a line in the journal of `store`, and those worth reading are kept there.
+    """One search, which can be made in one piece (`run`) or in slices (`run_slice`).
 
-    With `main`, the function behind the command line, its runs are forks of this process.
+    Args:
+        space: what may vary.
+        store: where `run` records its runs.
+        budget: when `run` ends.
+        seed: that of the first case.
+        source: gives the cases in place of `RandomCases`. Like a sweep, it repeats them and ends by itself.
+        main: the function behind the command line. With it, runs are forks of this process.
+        marks: they say which findings are known.
+        usual: options whose own runs are among the cases (`usual_cases.py`).
+        follows_up: whether a run with an outage is repeated.
     """
 
     def __init__(
@@ -104,23 +90,29 @@ class RealSearch:
         source: CaseSource | None = None,
         *,
         main: Callable[[Sequence[str]], int] | None = None,
+        marks: Marks = NO_MARKS,
+        usual: RunOptions | None = None,
+        follows_up: bool = True,
     ) -> None:
         self.progress = Progress()
         self._began = monotonic()
-        self._space, self._store, self._budget, self._main = space, store, budget, main
+        self._space, self._store, self._budget, self._main, self._marks = space, store, budget, main, marks
         self._possible = space
         """The space without the faults that a host has refused."""
         self._last_seed = seed - 1
-        self._is_dense = source is None and has_dense_cases(space)
-        self._may_leave_out = source is None and not space.has_named_faults
-        self._source = source or RandomCases(space, seed, self.progress)
-        self._keeps_time = source is None and budget.seconds is not None  # a sweep ends by itself
-        self._follows_up = source is None  # a sweep repeats its trials itself
+        self._cases = (partial(UsualCases, usual) if usual else RandomCases)(space, seed, self.progress)
+        self._source = source or self._cases
+        self._has_own_cases = source is None
+        self._follows_up = follows_up and self._has_own_cases
         self._agenda = Agenda(self.progress)
-        self._capacity = Capacity(budget.jobs, OF_DENSE_CASES if self._is_dense else OF_SERVERS)
+        is_dense = self._has_own_cases and has_dense_cases(space)
+        self._capacity = Capacity(budget.jobs, OF_DENSE_CASES if is_dense else OF_SERVERS)
+        self._overhead = Overhead(space.system, is_dense=is_dense)
         self._running: dict[Subcommand, _Running] = {}
         self._revision = revision_of(space.system)
-        self._failures = 0
+        self._failures = self._cases_begun = 0
+        self._has_come_up = False
+        """Whether any cluster has. One that then crashes while it forms has a bug, and no wrong set-up."""
 
     def run(self, is_enough: Callable[[Progress], bool]) -> Progress:
         """Search until the budget is used up, an interrupt comes, or `is_enough`, which is asked often.
@@ -130,37 +122,71 @@ class RealSearch:
             UndecidedError: the first cluster did not come up.
             HarnessError: run after run fails for a reason of the harness.
         """
-        with scratch_store(self._store, "explore") as work:
-            return self._search(is_enough, work)
-
-    def _search(self, is_enough: Callable[[Progress], bool], work: Path) -> Progress:
         progress = self.progress
+        with scratch_store(self._store, "explore") as work:
+            try:
+                self._search(StoreRecords(self._store, work), is_enough, self._raise_if_hopeless)
+            except KeyboardInterrupt:
+                progress.interrupted = True
+            except (UsageError, UndecidedError, HarnessError) as error:
+                if not progress.findings:
+                    raise
+                progress.stuck = str(error)
+            except Exception as error:
+                if not progress.case_runs:
+                    raise
+                progress.stuck = f"The search met {internal_error(error)}. Please report that."
+        return progress
+
+    def run_slice(
+        self,
+        budget: Budget,
+        seed: int,
+        records: Records,
+        is_enough: Callable[[Progress], bool],
+        *,
+        unsettled: Sequence[RunResult] = (),
+        has_come_up: bool = False,
+    ) -> None:
+        """Go on from a seed, with all that the search has learnt. `progress` forgets the earlier runs.
+
+        `unsettled` are the runs of each outage whose follow-up is due. They may be from another process, as
+        may the knowledge that a cluster `has_come_up`. Interrupts and errors are left to the caller.
+        """
+        progress = self.progress
+        progress.case_runs, progress.unsettled, progress.seconds = [], unsettled, 0.0
+        self._budget, self._began, self._cases_begun, self._last_seed = budget, monotonic(), 0, seed - 1
+        self._has_come_up |= has_come_up
+        self._cases.go_on_from(seed)
+        self._agenda = Agenda(progress)
+        for latest in {run.seed: run for run in unsettled}.values():
+            self._agenda.add(FollowUp.due_after(latest, self._space.fixed))
+        self._search(records, is_enough, lambda _verdict: None)
+
+    def _search(
+        self,
+        records: Records,
+        is_enough: Callable[[Progress], bool],
+        after_each: Callable[[Mapping[str, Any]], None],
+    ) -> None:
         try:
-            while not is_enough(progress) and (self._start_next(work) or self._running):
+            while not is_enough(self.progress) and (self._start_next(records) or self._running):
                 sleep(POLL_SECONDS)
-                self._collect()
-                self._cut_off()
-        except KeyboardInterrupt:
-            progress.interrupted = True
-        except (UsageError, UndecidedError, HarnessError) as error:
-            if not progress.findings:
-                raise
-            progress.stuck = str(error)
-        except Exception as error:
-            if not progress.case_runs:
-                raise
-            progress.stuck = f"The search met {internal_error(error)}. Please report that."
+                for process, verdict in chain(self._ended(), self._cut_off()):
+                    if self._add(process, verdict, records):
+                        after_each(verdict)
+                self.progress.running = len(self._running)
         finally:
             for process in self._running:
                 process.interrupt()
-            for process, running in self._running.items():
+            for process in list(self._running):
                 verdict = with_what_was_recorded(process.stopped_verdict(), process.store)
                 # A sweep learns only from whole runs. The scratch store still keeps those that failed.
-                if verdict["valid"] is False and isinstance(self._source, RandomCases):
-                    self._add(running, verdict, process.store)
-        return progress
+                if verdict["valid"] is False and self._has_own_cases:
+                    self._add(process, verdict, records)
+            self._running.clear()
 
-    def _start_next(self, work: Path) -> bool:
+    def _start_next(self, records: Records) -> bool:
         """Start a follow-up or a new case, if one is due and the machine has room. Return whether it did."""
         # A run that is only being checked has no cluster any more, so the next one may begin.
         clusters = {
@@ -174,8 +200,9 @@ class RealSearch:
         ):
             return False
         has_time = self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
-        has_new_cases = has_time or not (started or self.progress.cut_off)
-        left = self._deadline(is_follow_up=True) - self.progress.seconds
+        has_new_cases = (has_time or not self._cases_begun) and self._cases_begun != self._budget.cases
+        overtime = self._budget.overtime if self._agenda.may_pass else 0.0
+        left = OVERTIME_FACTOR * (self._budget.seconds or inf) + overtime - self.progress.seconds
         follow_up = self._agenda.due(left, has_new_cases=has_new_cases)
         needs_the_machine = follow_up is not None and follow_up.needs_the_machine and self._agenda.may_pass
         if not (follow_up or has_new_cases) or (needs_the_machine and clusters):
@@ -187,10 +214,12 @@ class RealSearch:
             return False
         if follow_up is not None:
             self._agenda.begin(follow_up)
-            self._start(follow_up.case, follow_up.planned, work, needs_the_machine=needs_the_machine)
+            self._start(follow_up.case, follow_up.planned, records, needs_the_machine=needs_the_machine)
         elif (case := self._next_case()) is not None:
             self._last_seed = case.seed
-            self._start(case, PlannedRun(case.options(self._space), case.plan(self._space)), work)
+            self._cases_begun += 1
+            options, plan = case.options(self._space), case.plan(self._space)
+            self._start(case, PlannedRun(options, plan, draws_its_plan=case.draws_its_plan), records)
         else:
             return False
         self.progress.most_at_once = max(self.progress.most_at_once, len(clusters) + 1)
@@ -198,62 +227,40 @@ class RealSearch:
 
     def _seconds_for_faults(self) -> float:
         """Return how long the faults of a run that starts now may last."""
-        if self._budget.seconds is None:
-            return float("inf")
-        left = self._budget.seconds + self._made_up() - (monotonic() - self._began)
-        return left - self._overhead()
-
-    def _made_up(self) -> float:
-        """Return the seconds of overtime that go to new cases, because follow-ups have taken their time."""
-        return min(self._agenda.spent, self._budget.overtime / 2)
-
-    def _overhead(self) -> float:
-        """Return the seconds that a run takes beyond its faults: as measured, once some have ended."""
-        usual = [case_run for case_run in self.progress.case_runs if not case_run.result.is_follow_up]
-        beyond = [case_run.result.seconds - _fault_seconds(case_run.case) for case_run in usual]
-        guess = START_SECONDS + min(self._space.system.recovery, START_SECONDS)
-        if not (beyond and self._keeps_time):
-            return guess
-        return median(beyond) if self._is_dense else max(guess, median(beyond))
+        left = self._budget.end_of_new_cases(self._agenda.spent) - (monotonic() - self._began)
+        return left - self._overhead.seconds
 
     def warning_about_time(self) -> str:
-        """Say that the search may take longer than its time, if one run can. That run is then finished."""
-        system, seconds = self._space.system, self._budget.seconds
-        patience, startup = real_patience(system.recovery) / SECOND, getattr(system, "startup", START_SECONDS)
-        if seconds is None or seconds >= startup + system.recovery + patience:
-            return ""
-        return (
-            f"--time-limit {seconds:g} may be exceeded, because the search always finishes its first run. "
-            f"In a run, {system.name} may take {startup:g} s to start, and {patience:g} s to recover from a "
-            "fault."
+        """Say that the search may take longer than its time, if one run can."""
+        return self._budget.warning(self._space.system)
+
+    def _ended(self) -> Iterator[tuple[Subcommand, Mapping[str, Any]]]:
+        """Yield the runs that have ended by themselves, each with its verdict."""
+        self.progress.seconds = monotonic() - self._began
+        for process in list(self._running):
+            if (verdict := process.poll()) is not None:
+                yield process, with_what_was_recorded(verdict, process.store)
+
+    def _cut_off(self) -> Iterator[tuple[Subcommand, Mapping[str, Any]]]:
+        """End the runs whose time is over, and yield those that have a verdict or seem to have an outage."""
+        progress, deadline = (
+            self.progress,
+            OVERTIME_FACTOR * self._budget.end_of_new_cases(self._agenda.spent),
         )
-
-    def _deadline(self, *, is_follow_up: bool) -> float:
-        """Return the seconds into the search at which a run is cut off."""
-        if not self._keeps_time or (self.warning_about_time() and not self.progress.case_runs):
-            return float("inf")
-        overtime = self._budget.overtime if is_follow_up and self._agenda.may_pass else self._made_up()
-        return OVERTIME_FACTOR * (self._budget.seconds or 0) + overtime
-
-    def _cut_off(self) -> None:
-        """End the runs whose time is over. One counts if it has a verdict or an outage."""
-        late = [
-            process
-            for process, running in self._running.items()
-            if self.progress.seconds >= self._deadline(is_follow_up=running.planned.number > 0)
-        ]
+        is_first_run = self.warning_about_time() and not progress.case_runs
+        if not (self._has_own_cases and self._budget.cuts_off) or is_first_run or progress.seconds < deadline:
+            return
+        late = [process for process, running in self._running.items() if not running.planned.number]
         for process in late:
             process.interrupt()
         for process in late:
-            verdict, running = (
-                with_what_was_recorded(process.wait(), process.store),
-                self._running.pop(process),
-            )
-            self.progress.seconds = monotonic() - self._began
+            verdict = with_what_was_recorded(process.wait(), process.store)
+            progress.seconds = monotonic() - self._began
             if verdict["valid"] in (True, False) or "outage" in (verdict.get("context") or {}):
-                self._add(running, verdict, process.store)
+                yield process, verdict
             else:
-                self.progress.cut_off += 1
+                del self._running[process]
+                progress.cut_off += 1
 
     def _next_case(self) -> RealCase | None:
         # Two heavy loads would take the CPU from each other, unless there is plenty.
@@ -264,12 +271,18 @@ class RealSearch:
         return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
 
     def _start(
-        self, case: RealCase, planned: PlannedRun, work: Path, *, needs_the_machine: bool = False
+        self, case: RealCase, planned: PlannedRun, records: Records, *, needs_the_machine: bool = False
     ) -> None:
         options, plan, system = planned.options, planned.plan, self._space.system
-        if self._follows_up and self._space.varies_load and case.load is None:
-            options = self._capacity.fitted(options, self._space.usual[case.workload].spec)
-        if self._follows_up and self._has_come_up():
+        usual = self._space.usual[case.workload].spec
+        if self._has_own_cases and self._space.varies_load and case.load is None and not plan.safety_only:
+            options = self._capacity.fitted(options, usual)
+        rate = usual.rate if options.rate is None else options.rate
+        if case.is_heavy and 0 < rate <= usual.rate and self._has_own_cases:
+            case = replace(case, is_heavy=False)
+        if self._has_own_cases and (
+            self._has_come_up or any(_is_at_work(run.store) for run in self._running)
+        ):
             plan = structs.replace(plan, known_to_start=True)
         planned = replace(planned, options=options, plan=plan)
         result = RunResult(
@@ -281,76 +294,63 @@ class RealSearch:
             bugs=options.bugs,
             started=datetime.now(UTC).isoformat(timespec="seconds"),
             revision=self._revision,
-            command=tuple(run_words(options)),
+            command=tuple(run_words(for_a_plan(options))),
+            rate=rate,
             plan=to_json(plan),
             is_follow_up=planned.number > 0,
         )
         # The run may wait for a node before its faults, after each episode, and twice at its end.
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
-        longest = plan.duration + plan.recovery + (len(case.episodes) + 3) * patience
-        longest += self._space.usual[case.workload].spec.skip_idle / SECOND
+        longest = plan.duration + plan.recovery + (len(case.episodes or plan.faults) + 3) * patience
+        longest += usual.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())
-        process = planned.start(work / f"{case.seed}-{planned.number}", longest, self._main)
+        process = planned.start(records.scratch(case.seed, planned.number), longest, self._main)
         begun = CaseRun(case, plan, result, monotonic() - self._began)
         self._running[process] = _Running(begun, planned, needs_the_machine)
 
-    def _has_come_up(self) -> bool:
-        """Return whether the cluster of any run so far has."""
-        has_run = any(case_run.result.verdict != FAILED for case_run in self.progress.case_runs)
-        return has_run or any(_is_at_work(process.store) for process in self._running)
-
-    def _collect(self) -> None:
-        self.progress.seconds = monotonic() - self._began
-        for process in list(self._running):
-            if (verdict := process.poll()) is not None:
-                self._add(
-                    self._running.pop(process), with_what_was_recorded(verdict, process.store), process.store
-                )
-        self.progress.running = len(self._running)
-
-    def _add(self, running: _Running, verdict: Mapping[str, Any], work: Path) -> None:
-        progress, begun = self.progress, running.begun
-        if verdict.get("lacks") and self._may_leave_out and self._leave_out(verdict["lacks"], verdict["why"]):
-            return
-        self._raise_if_hopeless(verdict, work)
-        verdict = (
-            progress.optional.take("A second look at a run", partial(self._with_news_first, verdict))
-            or verdict
-        )
-        findings = fingerprints(self._space.system.name, verdict.get("violations") or ())
-        result = begun.result.with_verdict(verdict, *(finding.id for finding in findings))
-        coverage = verdict.get("coverage", {})
-        case_run = replace(
-            begun,
-            result=structs.replace(result, seconds=round(progress.seconds - begun.ended, 3)),
-            ended=progress.seconds,
-            finding=next(iter(findings), None),
-            other_findings=findings[1:],
-            leader_changes=leader_changes(verdict),
-            two_leaders=two_leaders_in(verdict.get("remarks", ())),
-            hit=coverage.get("hit", {}),
-            not_tested=coverage.get("not_tested", {}),
-            occurrences=(verdict.get("context") or {}).get("faults", ()),
-        )
+    def _add(self, process: Subcommand, verdict: Mapping[str, Any], records: Records) -> bool:
+        """Take the verdict of a run that has ended. Return whether the run counts."""
+        progress, running = self.progress, self._running.pop(process)
+        may_leave_out = self._has_own_cases and not self._space.has_named_faults
+        if verdict.get("lacks") and may_leave_out and self._leave_out(verdict["lacks"], verdict["why"]):
+            self._cases_begun -= not running.planned.number
+            return False
+        second_look = partial(self._with_news_first, verdict)
+        verdict = progress.optional.take("A second look at a run", second_look) or verdict
+        case_run = running.begun.with_verdict(verdict, progress.seconds, self._marks)
         progress.case_runs.append(case_run)
-        if (self._follows_up and has_outage(result)) or self._source.keeps(case_run):
-            case_run = progress.case_runs[-1] = self._keep(case_run, verdict, work)
-        run = None
-        if verdict.get("run"):
-            run = case_run.run or Path(verdict["run"])
+        result = case_run.result
+        progress.has_new_finding |= not all(
+            self._marks.is_known(found.id, found.former_ids) for found in case_run.findings
+        )
+        self._has_come_up |= result.verdict != FAILED
+        if self._has_own_cases and not result.is_follow_up:
+            self._overhead.add(result.seconds - case_run.case.fault_seconds)
+        folder = _what_is_left(verdict, process.store)
         if self._follows_up:
-            case_run = progress.case_runs[-1] = self._take_up(case_run, running.planned, verdict)
-            progress.optional.take(
-                "The coverage of a run", partial(self._source.learn, case_run, verdict, run)
-            )
+            result = self._take_up(case_run, running.planned, verdict, folder)
+        # The reason of a run that could not be carried out names its folder.
+        is_kept = (
+            result.verdict == FAILED
+            or (self._has_own_cases and has_outage(result))
+            or self._source.keeps(case_run)
+        )
+        result, kept = records.add(result, verdict, folder if is_kept else None)
+        case_run = progress.case_runs[-1] = replace(case_run, result=result, run=kept)
+        learn = partial(
+            self._source.learn, case_run, verdict, (kept or folder) if verdict.get("run") else None
+        )
+        if self._has_own_cases:
+            progress.optional.take("The coverage of a run", learn)
         else:
-            self._source.learn(case_run, verdict, run)
-        record_runs(self._store, [case_run.result])
-        if not (verdict.get("error") and verdict.get("run")):  # a history that could not be checked stays
-            shutil.rmtree(work, ignore_errors=True)
+            learn()
+        shutil.rmtree(process.store, ignore_errors=True)
+        return True
 
-    def _take_up(self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any]) -> CaseRun:
-        """Queue a follow-up if a run leaves a suspicion open. Return the run, with its `settle`."""
+    def _take_up(
+        self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any], folder: Path | None
+    ) -> RunResult:
+        """Queue a follow-up if a run leaves an outage open. Return its result, with what would settle it."""
         case, result = case_run.case, case_run.result
         usual = self._space.usual[case.workload].spec
         if is_busy := "busy" in (verdict.get("context") or {}) and not planned.plan.safety_only:
@@ -361,22 +361,23 @@ class RealSearch:
             self._capacity.recover()
         suspicion = self.progress.tally.suspicions.get(case.seed)
         if suspicion is None or suspicion.state != "open":
-            return case_run
+            return result
         following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
         if case.is_heavy and was_swamped(verdict, usual.rate):
             self._capacity.give_up_heavy_loads()
             following = replace(following, options=self._capacity.fitted(following.options, usual))
+        added = following.plan.duration - planned.plan.duration
         seconds = (
-            _fault_seconds(case)
-            + following.plan.duration
-            - case.plan(self._space).duration
-            + self._overhead()
+            (planned.plan.duration if planned.number else case.fault_seconds) + added + self._overhead.seconds
         )
-        self._agenda.add(FollowUp(case, following, seconds, needs_the_machine=is_busy))
-        if case_run.run is None:
-            return case_run
-        write_plan(case_run.run / PLAN_FILE, following.plan)
-        return replace(case_run, result=structs.replace(result, settle=tuple(run_words(following.options))))
+        follow_up = FollowUp(case, following, seconds, is_busy, is_owed=Cause.INTERRUPTED in result.causes)
+        self._agenda.add(follow_up)
+        if following.is_worth_running:
+            result = structs.replace(result, follow_up=follow_up.to_json())
+        if folder is None:
+            return result
+        write_plan(folder / PLAN_FILE, following.plan)
+        return structs.replace(result, settle=tuple(run_words(following.options)))
 
     def _leave_out(self, lacks: Sequence[str], why: str) -> bool:
         """Go on without the faults that need what a host lacks. Return whether that can help."""
@@ -387,7 +388,7 @@ class RealSearch:
         self.progress.left_out |= dict.fromkeys(sorted(gone), why)
         if after != before:
             self._possible = after
-            self._source = RandomCases(after, self._last_seed + 1, self.progress)
+            self._cases.begin(after, self._last_seed + 1)
         return True
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -402,46 +403,25 @@ class RealSearch:
         run.write(HEADLINE, {"version": 1, "shape": shape})
         return {**verdict, **judge_and_keep(run).to_json(), "run": verdict["run"]}
 
-    def _raise_if_hopeless(self, verdict: Mapping[str, Any], work: Path) -> None:
-        progress = self.progress
-        has_decided = any(each.result.verdict in ("valid", "invalid") for each in progress.case_runs)
+    def _raise_if_hopeless(self, verdict: Mapping[str, Any]) -> None:
+        """Raise an error if the run that has just ended with this verdict shows that none can work."""
+        *earlier, latest = (case_run.result for case_run in self.progress.case_runs)
+        has_decided = any(result.verdict in ("valid", "invalid") for result in earlier)
         # After a run has worked, a usage error is a slow start or the like.
         if verdict.get("error") == "usage" and not has_decided:
-            raise UsageError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
-        if verdict.get("error") == "undecided" and not progress.case_runs:  # the first cluster never served
-            raise UndecidedError(self._keep_failed_start(verdict["reason"], work, FAILED_START)[0])
+            raise UsageError(latest.reason)
+        if verdict.get("error") == "undecided" and not earlier:  # the first cluster never served
+            raise UndecidedError(latest.reason)
         self._failures = self._failures + 1 if verdict.get("error") == "harness" else 0
-        if self._failures >= MOST_FAILURES and not progress.findings:
-            raise HarnessError(
-                f"{self._failures} runs in a row could not be carried out: {verdict['reason']}"
-            )
-
-    def _keep(self, case_run: CaseRun, verdict: Mapping[str, Any], work: Path) -> CaseRun:
-        result = case_run.result
-        if not verdict.get("run"):
-            reason, kept = self._keep_failed_start(result.reason, work, f"{FAILED_START}-{result.seed}")
-            return replace(case_run, result=structs.replace(result, reason=reason), run=kept)
-        name = f"{datetime.fromisoformat(result.started):%Y-%m-%dT%H-%M-%S}-{result.seed}"
-        run = move_run(RunDirectory(Path(verdict["run"])), self._store, name).path
-        return replace(case_run, result=structs.replace(result, where=f"{run.parent.name}/{name}"), run=run)
-
-    def _keep_failed_start(self, reason: str, work: Path, name: str) -> tuple[str, Path | None]:
-        """Move what a failed start left into the store. Return the updated reason, and the new path."""
-        left = next(work.glob(f"*/{FAILED_START}"), None)
-        if left is None:
-            return reason, None
-        kept = self._store / left.parent.name / name
-        with writing(kept):
-            kept.parent.mkdir(exist_ok=True)
-            shutil.rmtree(kept, ignore_errors=True)
-            left.rename(kept)
-        return reason.replace(str(left), str(kept)), kept
+        if self._failures >= MOST_FAILURES and not self.progress.findings:
+            raise HarnessError(f"{self._failures} runs in a row could not be carried out: {latest.reason}")
 
 
-def _fault_seconds(case: RealCase) -> float:
-    if case.load is not None:
-        return case.load.seconds
-    return sum(episode.seconds for episode in case.episodes if episode.length != SKIPPED_OUTAGE)
+def _what_is_left(verdict: Mapping[str, Any], store: Path) -> Path | None:
+    """Return the directory of the one run of a store, or else the logs of its failed start."""
+    if verdict.get("run"):
+        return Path(verdict["run"])
+    return next(chain(store.glob(f"*/{FAILED_START}"), (run.path for run in runs_in(store))), None)
 
 
 def _is_at_work(store: Path) -> bool:

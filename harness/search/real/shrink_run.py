@@ -17,12 +17,12 @@ from msgspec.structs import replace
 
 from splitbrain.histories import HistoryError, read_history
 
-from ...backends.capabilities import BUILDS, can
+from ...backends.capabilities import BUILDS, FOREIGN, can, is_simulated
 from ...backends.netns.network import become_root
 from ...errors import UndecidedError, UsageError
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
-from ...findings.fingerprint import SIGNATURE, blamed_in, fingerprint
+from ...findings.fingerprint import SIGNATURE, UNDER, blamed_in, fingerprint
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
@@ -50,6 +50,8 @@ if TYPE_CHECKING:
     from ...faults.plan import Plan, PlannedFault
     from ...spec.run_spec import RunSpec
 
+MAX_REAL_SHRINKS = 3
+"""A command shrinks at most so many real findings that the user has not named."""
 MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
 FILES_SHARE = 0.5
@@ -126,6 +128,17 @@ class _Reruns:
         if outcome.interrupted and not failed:
             return None  # the violation might still have come
         return failed
+
+
+def can_be_shrunk(spec: RunSpec) -> bool:
+    """Return whether a run is shrunk by real runs. Nodes that can be simulated are shrunk there."""
+    return not (is_simulated(spec.on) or spec.plan.trials) and can(resolve(spec).system, FOREIGN)
+
+
+def is_worth_shrinking(run: RunDirectory, finding: str, kind: str) -> bool:
+    """Return whether to shrink a finding unasked. A running system gets no runs that nobody has planned."""
+    spec = read_record(run).spec
+    return not (spec.endpoints or UNDER in finding or kind in read_shrunk(run)) and can_be_shrunk(spec)
 
 
 def shrink_run(

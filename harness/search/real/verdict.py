@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ...conclusion.doubts import Doubt
-from ...conclusion.summary import Summary, conclude
+from ...conclusion.summary import Summary, about_known, conclude
 from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
 from ...findings.titles import best_title
@@ -48,8 +48,12 @@ def verdict_of(
     def run_of(seed: int) -> str | None:
         return str(kept[seed]) if kept[seed] else None
 
+    known = sum(
+        bool(run.findings) and all(is_known(found.id) for found in run.findings) for run in progress.case_runs
+    )
+    remark = f"{about_known(known)} {not_promised(space.system, space.faults)}".strip()
     return {
-        **_conclude(space, progress).to_json(not_promised(space.system, space.faults)),
+        **_conclude(space, progress).to_json(remark),
         "system": space.fixed.system,
         "on": space.fixed.on,
         "bugs": list(space.fixed.bugs),
@@ -92,10 +96,9 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]:
         faults = listed(untested, "or")
+        found = "No other violation" if tally.findings else "No violation"
         advice = "Give the search more time with --time-limit."
-        doubts.append(
-            Doubt(f"No violation in {runs}, but no run that passed had the fault {faults}. {advice}")
-        )
+        doubts.append(Doubt(f"{found} in {runs}, but no run that passed had the fault {faults}. {advice}"))
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
     return conclude(
         tally,

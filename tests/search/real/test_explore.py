@@ -7,14 +7,12 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from splitbrain.campaign.plan import read_plan
-from splitbrain.campaign.real import _options
 from splitbrain.errors import UsageError
 from splitbrain.judging.elections import ADVICE, two_leaders_in
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
-from splitbrain.search.real.random_cases import RandomCases, case_of
+from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
@@ -142,13 +140,6 @@ def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
         open_space(RunOptions("etcd", on="local", faults=("partition",)))
 
 
-def test_the_case_of_a_seed_does_not_depend_on_other_runs(etcd):
-    last, weather, first = (case_of(etcd, seed, float("inf")) for seed in (203, 201, 200))
-    assert (first, last.seed) == (cases(etcd, 1, 200)[0], 203)
-    assert last == case_of(etcd, 203, float("inf"))
-    assert (weather.seed, weather.is_dense) == (201, True)
-
-
 def test_the_first_run_of_a_search_has_the_defaults(etcd):
     for seed in range(10):
         case = RandomCases(etcd, seed, Progress()).next_case(60, may_be_heavy=True)
@@ -223,15 +214,6 @@ def test_a_search_repeats_the_remark_of_a_run_with_two_leaders():
     result = RunResult(system="toy", started="", seed=case.seed, verdict="valid")
     run = CaseRun(case, case.plan(space), result, 1.0, two_leaders=remark)
     assert "both leader in term 7" in verdict_of(space, Progress([run]), 0)["remarks"][0]
-
-
-def test_a_campaign_generates_plans_unless_a_test_has_faults_a_plan_or_bounds(tmp_path):
-    (tmp_path / "quiet.json").write_text('{"seed": 1, "duration": 2}')
-    tests = ("", 'faults = "kill"', 'bounds = "p99<=1s"', 'plan = "quiet.json"')
-    text = "".join(f'[[tests]]\nsystem = "{TOY}:Toy"\n{each}\n' for each in tests)
-    (tmp_path / "night.toml").write_text(f"runs = 1\n{text}")
-    plans = [_options(each, 5, tmp_path).plan for each in read_plan(tmp_path / "night.toml")[1][:4]]
-    assert plans == [str(tmp_path / "plan.json"), None, None, str(tmp_path / "quiet.json")]
 
 
 @pytest.mark.cluster

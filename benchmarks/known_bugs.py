@@ -1,0 +1,153 @@
+"""Does a known bug hide a second one? Draws pairs of seeded bugs, and runs their nights as a user would.
+
+Each bug is built into a system of the user's, has a first night, and all its findings are marked as known.
+For a pair, the second bug is added to the first, and that night should fail. A night of the first bug alone,
+with new seeds, should report nothing new.
+
+The marks of the two bugs say how they differ. The second is `alike` if it has the same symptoms and needs the
+same faults. It is `narrower` if it needs those faults and more, so that no run of it can be told apart.
+"""
+
+import argparse
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import islice, permutations
+from pathlib import Path
+from random import Random
+from tempfile import TemporaryDirectory
+from typing import Any, NamedTuple
+
+from splitbrain.findings.marks import Remark, read_remarks
+from splitbrain.findings.scope import groups_of
+from splitbrain.plugins import registry
+from splitbrain.systems.system import node_classes
+
+SYSTEMS = ("kv", "paxos", "primary-backup", "quorum-kv", "two-phase-commit")
+SOURCE = """
+from dataclasses import replace
+
+from {module} import {name} as Correct
+from splitbrain.systems.system import node_classes
+
+
+class Mine(Correct):
+    name, bugs = "mine", ()
+    roles = {{
+        role: replace(Correct.roles[role], node=node) for role, node in node_classes(Correct, {bugs}).items()
+    }}
+"""
+
+
+class Pair(NamedTuple):
+    """What became of a night with two bugs, of which the first is known."""
+
+    system: str
+    known: str
+    added: str
+    relation: str
+    exit_code: int
+    is_new_alone: bool
+    """Whether a night of the known bug alone reported a new finding."""
+
+
+class Nights:
+    """Runs campaigns in a folder. The store of each bug's first night is set aside."""
+
+    def __init__(self, folder: Path, runs: int) -> None:
+        self._folder, self._store, self._runs = folder, folder / "store", runs
+
+    def marks(self, system: str, bug: str) -> dict[str, Remark]:
+        """Return the marks that a bug's first night leads to."""
+        saved = self._folder / f"{system}-{bug}"
+        if not saved.exists():
+            for finding in self._night(system, [bug], seed=0)["findings"]:
+                self._splitbrain("findings", "known", finding["id"], "--until=2999-01-01")
+            self._store.rename(saved)
+        return read_remarks(saved)
+
+    def after_marks(self, system: str, bugs: Sequence[str], seed: int) -> int:
+        """Return the exit code of a night in which the first of some bugs is known."""
+        shutil.copytree(self._folder / f"{system}-{bugs[0]}", self._store, symlinks=True)
+        code = self._night(system, bugs, seed)["exit_code"]
+        shutil.rmtree(self._store)
+        return code
+
+    def _night(self, system: str, bugs: Sequence[str], seed: int) -> dict[str, Any]:
+        correct = registry.find("systems", system).value
+        (self._folder / "mine.py").write_text(
+            SOURCE.format(module=correct.__module__, name=correct.__name__, bugs=bugs)
+        )
+        (self._folder / "night.toml").write_text(
+            f'runs = {self._runs}\nseed = {seed}\nshrink = 0\n[[tests]]\nsystem = "./mine.py:Mine"\n'
+        )
+        return json.loads(self._splitbrain("campaign", "night.toml", "--allow=mine.py", "--jobs=1", "--json"))
+
+    def _splitbrain(self, *words: str) -> str:
+        command = [sys.executable, "-m", "splitbrain", *words]
+        environment = os.environ | {"XDG_STATE_HOME": str(self._folder / "state")}
+        done = subprocess.run(
+            command, cwd=self._folder, env=environment, capture_output=True, text=True, check=False
+        )
+        if done.returncode not in (0, 1, 2):
+            raise RuntimeError(done.stdout + done.stderr)
+        return done.stdout
+
+
+def relation(known: dict[str, Remark], added: dict[str, Remark]) -> str:
+    """Say how the second of two bugs differs from the first, by their marks."""
+    for finding, mark in added.items():
+        if finding not in known or not set(mark.symptoms) <= set(known[finding].symptoms):
+            return "different"
+        for need in known[finding].needs or ():
+            if not any(all(groups_of([group]) & {*need} for group in own) for own in mark.needs or ()):
+                return "different"
+    return (
+        "alike" if all(mark.needs == known[finding].needs for finding, mark in added.items()) else "narrower"
+    )
+
+
+def pairs(nights: Nights, systems: Sequence[str], seed: int) -> Iterator[Pair]:
+    """Yield pairs in a drawn order. Those that can't be combined, or don't show in a night, are left out."""
+    classes, random = {name: registry.find("systems", name).value for name in systems}, Random(seed)
+    drawn = [
+        (name, *bugs)
+        for name, system in classes.items()
+        for bugs in permutations([bug.name for bug in system.bugs if bug.changes and not bug.needs], 2)
+    ]
+    for system, known, added in random.sample(drawn, len(drawn)):
+        try:
+            node_classes(classes[system], [known, added])
+        except ValueError:
+            continue
+        if (first := nights.marks(system, known)) and (second := nights.marks(system, added)):
+            together = nights.after_marks(system, [known, added], seed=0)  # the seeds that show the second
+            alone = nights.after_marks(system, [known], seed=random.randrange(1, 10**6) * 1000)
+            yield Pair(system, known, added, relation(first, second), together, alone == 1)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("systems", nargs="*", default=SYSTEMS)
+    parser.add_argument("--pairs", type=int, default=30)
+    parser.add_argument("--runs", type=int, default=60, help="of each night")
+    parser.add_argument("--seed", type=int, default=0)
+    options, made = parser.parse_args(), []
+    with TemporaryDirectory() as folder:
+        for pair in islice(
+            pairs(Nights(Path(folder), options.runs), options.systems, options.seed), options.pairs
+        ):
+            print(*pair, flush=True)
+            made.append(pair)
+    for kind, count in Counter(pair.relation for pair in made).items():
+        failed = sum(pair.exit_code == 1 for pair in made if pair.relation == kind)
+        print(f"{kind}: {failed} of {count} nights failed")
+    print(f"the known bug alone: {sum(pair.is_new_alone for pair in made)} of {len(made)} nights failed")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,170 @@
+"""Adds up the runs of a campaign as they come, so that its journal is read only once."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from ..conclusion.doubts import Doubt, doubts_about_excused
+from ..faults.targets import split_aim
+from ..plugins import registry
+from ..search.extent import too_few
+from ..search.tally import SearchResult
+from ..search.task import Task
+from ..search.verdict import conclude_search
+from ..simulation.coverage import milestones_of
+from ..store.run_journals import FAILED, RunResult
+from ..verdict import Cause
+from .journal import read_runs
+from .real import space_of
+from .triage import CampaignFinding, Subject, subject_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .execute import Campaign
+    from .plan import Test
+
+OUTCOMES = ("valid", "invalid", "unknown", FAILED)
+
+
+class TestCounts:
+    """The counts of one test's runs."""
+
+    def __init__(self, test: Test, first: int) -> None:
+        self.test = test
+        self.system = registry.find("systems", test.system).value
+        self.name = self.system.name
+        chosen = (*test.settings, *test.workload_options)
+        settings = f" ({', '.join(chosen)})" if chosen else ""
+        self.title = f"{self.name}{settings} on {test.on}"
+        self.search = SearchResult(Task(test.system, test.bugs, test.limits), first)
+        if test.shares_machine:  # real runs record no milestones
+            self.search.milestones = dict.fromkeys(milestones_of(self.system), 0)
+        self.outcomes: Counter[str] = Counter()
+        self.real_runs: list[RunResult] = []
+        self.excused = 0
+        """How many of its runs failed only for findings that are known."""
+
+    def add(self, run: RunResult) -> None:
+        """Count a run."""
+        self.search.add(run)
+        self.outcomes[run.verdict] += 1
+        if not self.test.shares_machine:
+            self.real_runs.append(run)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the counts."""
+        test, extent = self.test, self.search.extent
+        return {
+            "system": self.name,
+            "on": test.on,
+            "workload": test.workload,
+            "faults": None if test.faults is None else list(test.faults),
+            "bugs": list(test.bugs),
+            "settings": list(test.settings),
+            **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
+            "runs": self.outcomes.total(),
+            **{word: self.outcomes[word] for word in OUTCOMES},
+            **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
+            "too_few": self.too_few,
+            "excused": self.excused,
+            "not_tested": self.not_tested(),
+        }
+
+    def not_tested(self) -> dict[str, list[str]]:
+        """Return the workloads and the faults of a real test that were in no valid run."""
+        test = self.test
+        if test.shares_machine or test.canary or test.bugs:
+            return {}
+        space, valid = space_of(test), [run for run in self.real_runs if run.verdict == "valid"]
+        workloads = space.workloads if test.is_searched or test.workload else self.system.workloads
+        faults = space.faults if test.is_searched else test.faults or ()
+        tested = {fault for run in valid for fault in (run.faults if run.tested is None else run.tested)}
+        return {
+            "workloads": sorted(set(workloads) - {run.workload for run in valid}),
+            "faults": [fault for fault in faults if split_aim(fault)[0] not in tested],
+        }
+
+    @property
+    def too_few(self) -> str:
+        """A message if its simulated runs are too few and did not show its seeded bug, otherwise ""."""
+        test = self.test
+        served = test.bugs and self.outcomes["invalid"]
+        return "" if not test.shares_machine or served else too_few(self.outcomes.total())
+
+    def doubts(self) -> Iterator[Doubt]:
+        """Yield reasons to doubt its valid runs."""
+        test, runs, name = self.test, self.outcomes.total(), self.title
+        bugs = " and ".join(test.bugs)
+        if self.real_runs and runs == self.outcomes[FAILED]:
+            yield Doubt(f"{name} could not be run: {self.real_runs[0].reason}", Cause.NEVER_CAME_UP)
+            return
+        if test.canary:
+            if not self.outcomes["invalid"]:
+                yield Doubt(
+                    f"The canary, a bug ({bugs}) planted in {name} to test the campaign, was not detected "
+                    f"in {runs} runs, so this campaign may have missed real bugs too."
+                )
+            return
+        if not runs:
+            yield Doubt(
+                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
+            )
+            return
+        too_few_left = () if test.bugs else doubts_about_excused(self.excused, self.outcomes["valid"])
+        for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
+            yield Doubt(f"{name}: {doubt.sentence}", doubt.cause)
+
+
+class Totals:
+    """The sums over a campaign's runs."""
+
+    def __init__(self, campaign: Campaign) -> None:
+        self.tests = [TestCounts(test, campaign.record.first) for test in campaign.tests]
+        self.coverage: dict[tuple[str, str, str, str], Counter[str]] = defaultdict(Counter)
+        """The verdicts by system, backend, workload and fault."""
+        self.ran: Counter[Subject] = Counter()
+        self.failing: list[RunResult] = []
+        self.broken: list[RunResult] = []
+        """The runs that an error of splitbrain has cost."""
+        self.seconds = 0.0
+
+    @staticmethod
+    def of_journal(campaign: Campaign) -> Totals:
+        """Read a campaign's journal. Raises UsageError if it is damaged."""
+        totals = Totals(campaign)
+        for run in read_runs(campaign.folder):
+            totals.add(run)
+        return totals
+
+    @property
+    def real_runs(self) -> list[RunResult]:
+        return [run for counts in self.tests for run in counts.real_runs]
+
+    def add(self, run: RunResult) -> None:
+        """Count a run."""
+        if run.plan is not None:  # a night has thousands of plans, and they are large
+            run = replace(run, plan=None, command=(), follow_up=None)
+        counts = self.tests[run.number % len(self.tests)]
+        counts.add(run)
+        self.seconds += run.seconds if run.machine_seconds is None else run.machine_seconds
+        # A cluster that never came up is the user's mistake or the system's outage, and leaves a doubt.
+        if run.verdict == FAILED and Cause.NEVER_CAME_UP not in run.causes:
+            self.broken.append(run)
+        if not counts.test.canary:
+            self.ran[subject_of(run)] += 1
+            for fault in run.faults or ("none",):
+                self.coverage[run.system, run.backend, run.workload, fault][run.verdict] += 1
+            if run.findings:
+                self.failing.append(run)
+
+    def excuse(self, found: Sequence[CampaignFinding]) -> None:
+        """Count for each test the runs that failed only for known findings."""
+        known = {number for shown in found if shown.finding.state == "known" for number in shown.numbers}
+        excused = known.difference(*(shown.numbers for shown in found if shown.is_wanting))
+        by_test = Counter(number % len(self.tests) for number in excused)
+        for place, counts in enumerate(self.tests):
+            counts.excused = by_test[place]

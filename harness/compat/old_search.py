@@ -1,0 +1,21 @@
+"""The cases that campaigns drew up to 0.9.0, before they ran slices of a search."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..search.real.progress import Progress
+from ..search.real.random_cases import RandomCases
+
+if TYPE_CHECKING:
+    from ..search.real.cases import RealCase
+    from ..search.real.space import RealSpace
+
+BLOCK_SEEDS = 100
+
+
+def case_of(space: RealSpace, seed: int, seconds: float) -> RealCase:
+    """Return the case of a seed, in a search without feedback that began with the seed's block."""
+    earlier = seed % BLOCK_SEEDS
+    source = RandomCases(space, seed - earlier, Progress())
+    return [source.next_case(seconds, may_be_heavy=True) for _ in range(earlier + 1)][-1]

@@ -1,0 +1,70 @@
+"""Where a search makes its runs, and where their results and directories go."""
+
+from __future__ import annotations
+
+import shutil
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Protocol
+
+from msgspec.structs import replace
+
+from ...errors import writing
+from ...runner.run import FAILED_START
+from ...store.directory import RunDirectory, move_run
+from ...store.run_journals import RunResult, record_runs
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+
+class Records(Protocol):
+    """Those of `explore` are below. A campaign has its own, since it must be able to resume."""
+
+    def scratch(self, seed: int, follow_up: int) -> Path:
+        """Return a new store for one run."""
+
+    def add(
+        self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None, /
+    ) -> tuple[RunResult, Path | None]:
+        """Record a run, and keep its `folder` if given. Return the line, and the folder's new path."""
+
+
+@dataclass(frozen=True)
+class StoreRecords:
+    """Runs are made in `work`. Each gets a line in the journal of `store`, and some are kept there."""
+
+    store: Path
+    work: Path
+
+    def scratch(self, seed: int, follow_up: int) -> Path:
+        return self.work / f"{seed}-{follow_up}"
+
+    def add(
+        self, result: RunResult, _verdict: Mapping[str, Any], folder: Path | None, /
+    ) -> tuple[RunResult, Path | None]:
+        kept = None
+        if folder is not None and folder.name == FAILED_START:
+            kept = self.store / folder.parent.name / f"{FAILED_START}-{result.seed}"
+            result = keep_failed_start(result, folder, kept)
+        elif folder is not None:
+            name = f"{datetime.fromisoformat(result.started):%Y-%m-%dT%H-%M-%S}-{result.seed}"
+            kept = move_run(RunDirectory(folder), self.store, name).path
+            result = replace(moved(result, folder, kept), where=f"{kept.parent.name}/{name}")
+        record_runs(self.store, [result])
+        return result, kept
+
+
+def keep_failed_start(result: RunResult, logs: Path, target: Path) -> RunResult:
+    """Move the logs of a cluster that never came up. Raises UsageError if they can't be written."""
+    with writing(target):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.rmtree(target, ignore_errors=True)
+        logs.rename(target)
+    return moved(result, logs, target)
+
+
+def moved(result: RunResult, folder: Path, target: Path) -> RunResult:
+    """Return a result whose reason names a folder by its new path."""
+    return replace(result, reason=result.reason.replace(str(folder), str(target)))

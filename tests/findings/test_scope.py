@@ -1,0 +1,125 @@
+"""A known mark excuses only runs with its symptom and with the faults that it needs."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from benchmarks.known_bugs import SYSTEMS, Nights, pairs
+from splitbrain.findings.catalog import findings_of_store
+from splitbrain.findings.known import Marks
+from splitbrain.findings.marks import Remark, read_remarks
+from splitbrain.findings.scope import Failure
+from splitbrain.main import main
+from tests.store.test_findings import TODAY, Store
+
+SIMULATED, REAL = "db-lin-3f9a2c", "db-lin-3f9a2c-81be"
+STORE = """
+from splitbrain.systems import KeyValueMachine, Node, Role, System
+
+
+class Store(Node):
+    def setup(self):
+        self.machine, self.writes = KeyValueMachine(), 0
+
+    def serve_any(self, request, operation):
+        machine = self.machine
+        if operation["type"] == "write":
+            self.writes += 1
+            {}
+        self.reply(request, machine.apply(operation))
+
+
+class Forgetful(System):
+    name, summary = "forgetful", "a store that loses its data at a restart"
+    roles, workloads, recovery = {{"store": Role(Store)}}, ("read-write",), 1.0
+"""
+CORRUPTS = 'operation = {**operation, "value": 987_654_321}'
+DROPS = "machine = machine if self.writes % 2 else KeyValueMachine()"
+
+
+@pytest.mark.parametrize(
+    ("symptom", "faults", "added"),
+    [
+        ("wrong-order", ("kill", "lossy"), ""),
+        ("wrong-order", ("blackout", "pause@leader"), ""),
+        ("wrong-order", ("pause",), "-without-kill"),
+        ("wrong-order", ("kill",), "-without-partition-or-pause"),
+        ("unwritten-value", ("kill", "pause"), "-with-unwritten-value"),
+    ],
+)
+def test_a_failure_outside_the_scope_is_another_finding(symptom, faults, added):
+    mark = Remark(known_until=TODAY, symptoms=("wrong-order",), needs=(("kill",), ("partition", "pause")))
+    marks = Marks({SIMULATED: mark}, TODAY)
+    finding = marks.finding_of(Failure(SIMULATED, symptom, faults))
+    assert (finding, marks.is_known(finding)) == (SIMULATED + added, not added)
+
+
+@pytest.mark.parametrize(("fault", "is_known"), [("kill", True), ("pause", False)])
+def test_a_run_that_is_shrunk_later_is_held_to_the_scope_too(fault, is_known):
+    marks = Marks({REAL: Remark(known_until=TODAY, needs=(("kill",),))}, TODAY)
+    assert marks.is_known(marks.finding_of(Failure(f"{REAL}-under-{fault}", "", (fault,)))) is is_known
+
+
+def test_an_unshrunk_run_joins_a_shrunk_finding_only_if_its_faults_came_before_the_violation(tmp_path):
+    store = Store(tmp_path)
+    for day, faults in enumerate(
+        [{"needs": ["kill"]}, {"after": ["kill", "pause"]}, {"after": ["pause"]}], 10
+    ):
+        violation = {"kind": "LIN", "evidence": {"signature": {"shape": "read", **faults}}}
+        store.run(f"raft/run-{day}", violation, on="local")
+    assert [(found.id.endswith("-under-kill"), found.runs) for found in store.findings()] == [
+        (True, 2),
+        (False, 1),
+    ]
+
+
+@pytest.fixture
+def night(tmp_path, monkeypatch, capfd):
+    """Return a function that runs a night of the store with a further bug. The first night is over."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(bug="", more="", runs=12):
+        name = f"store_{len(bug)}.py"  # one process loads a file only once
+        Path(name).write_text(STORE.format(bug))
+        test = f'[[tests]]\nsystem = "./{name}:Forgetful"\n'
+        Path("night.toml").write_text(f"runs = {runs}\nseed = 0\nshrink = 0\n{test}{more}")
+        capfd.readouterr()
+        main(["campaign", "night.toml", "--allow", name, "--jobs=1", "--json"])
+        return json.loads(capfd.readouterr().out)
+
+    (finding,) = run()["findings"]
+    run.finding = finding["id"]
+    return run
+
+
+@pytest.mark.slow
+@pytest.mark.every_push
+def test_a_run_that_still_fails_without_the_needed_faults_is_another_bug(night):
+    main(["findings", "known", night.finding, "--until=2999-01-01"])
+    assert read_remarks(Path("store"))[night.finding].needs == (("kill",),)
+    summary = night(DROPS, 'faults = "kill"', runs=4)
+    new = [(found["id"], found["in_campaign"]["runs"]) for found in summary["findings"] if found["wanting"]]
+    assert (summary["exit_code"], new) == (1, [(f"{night.finding}-without-kill", 4)])
+    assert main(["findings", "known", new[0][0], "--until=2999-01-01"]) == 0
+    assert {found.state for found in findings_of_store(Path("store"))} == {"known"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("place", ["store/findings.toml", "splitbrain-findings.toml", "the campaign file"])
+def test_a_mark_without_a_scope_goes_on_excusing_its_own_bug_and_no_other(night, place):
+    entry = f'[[known]]\nfinding = "{night.finding}"\nuntil = 2999-01-01\n'
+    if place.endswith(".toml"):
+        Path(place).write_text(f"[{night.finding}]\nknown-until = 2999-01-01\n")
+        entry = ""
+    assert [night(bug, entry)["exit_code"] for bug in ("", CORRUPTS, DROPS)] == [0, 1, 1]
+
+
+@pytest.mark.slow
+@pytest.mark.seeds(seconds=120)
+@pytest.mark.timeout(900)
+def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, seeds):
+    nights = Nights(tmp_path, runs=60)
+    for seed in seeds:
+        pair = next(pair for pair in pairs(nights, SYSTEMS, seed) if pair.relation == "different")
+        assert pair.exit_code == 1, pair
