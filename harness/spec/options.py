@@ -82,10 +82,8 @@ class RunKeywords(TypedDict, total=False):
         Sequence[str] | None,
         Option(
             "NAME,...|none",
-            "Faults to inject at random times, from `splitbrain faults`; NAME@ROLE hits only"
-            " that role [default: "
-            "SYSTEM's own choice, or else those of partition, kill and pause that it tolerates, and from "
-            "20 s on also blackout and one more; with --at, all that you define].",
+            "Faults to inject at random times, from `splitbrain faults`; NAME@ROLE hits only that role "
+            "[default: some that SYSTEM tolerates; with --at, all that you define].",
             names="faults",
         ),
     ]
