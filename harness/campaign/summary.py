@@ -76,6 +76,7 @@ def summarise(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )
     verdict = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
+    verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
     excused = sum(test.excused for test in tests)
     code, reason = verdict.exit_code, f"{verdict.reason} {about_known(excused)}".rstrip()
     if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):

@@ -95,6 +95,12 @@ class TestCounts:
         served = test.bugs and self.outcomes["invalid"]
         return "" if not test.shares_machine or served else too_few(self.outcomes.total())
 
+    @property
+    def is_set_up_wrongly(self) -> bool:
+        """Whether each of its runs ended with a usage error."""
+        runs = self.real_runs
+        return bool(runs) and all(run.verdict == FAILED and Cause.SET_UP in run.causes for run in runs)
+
     def doubts(self) -> Iterator[Doubt]:
         """Yield reasons to doubt its valid runs."""
         test, runs, name = self.test, self.outcomes.total(), self.title

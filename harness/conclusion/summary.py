@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.result import Valid
 
-from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, VALID
+from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 from ..verdict import Cause, Verdict
 from .doubts import Doubt, doubts_about
 
@@ -31,6 +31,8 @@ class Summary(Struct, frozen=True, kw_only=True):
     valid_runs: int = 0
     invalid_runs: int = 0
     has_harness_error: bool = False
+    has_usage_error: bool = False
+    """Whether some test could not be run at all as the user has set it up."""
     has_missed_a_bound: bool = False
 
     @property
@@ -40,7 +42,7 @@ class Summary(Struct, frozen=True, kw_only=True):
             return INVALID
         if self.valid is True:
             return MISSED if self.has_missed_a_bound else VALID
-        return HARNESS if self.has_harness_error else UNKNOWN
+        return HARNESS if self.has_harness_error else USAGE if self.has_usage_error else UNKNOWN
 
     def to_json(self, remark: str = "") -> dict[str, Any]:
         """Return the fields that every such command prints with `--json`. `remark` follows the reason."""

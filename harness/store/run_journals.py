@@ -130,8 +130,13 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
         """Return the run with the result that `splitbrain run --json` printed."""
         if verdict.get("error"):
             cause = "harness-error" if verdict["error"] == "harness" else "never-came-up"
+            set_up = ["set-up"] if verdict["error"] == "usage" else []
             return replace(
-                self, verdict=FAILED, reason=verdict["reason"], causes=(cause,), away=verdict.get("away", {})
+                self,
+                verdict=FAILED,
+                reason=verdict["reason"],
+                causes=(cause, *set_up),
+                away=verdict.get("away", {}),
             )
         word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         causes = set(verdict.get("causes", ()))

@@ -101,7 +101,7 @@ def test_a_server_that_never_starts_is_given_up_and_its_logs_are_where_the_verdi
         tmp_path, variant(tmp_path, 'def start(self, node): return ["sh", "-c", "echo no; exit 3"]'), runs=50
     )
     summary = night(tmp_path)
-    assert (summary["exit_code"], summary["runs"]) == (2, 5)
+    assert (summary["exit_code"], summary["runs"]) == (64, 5)
     named = [word.rstrip(".") for word in summary["reason"].split() if "store/" in word]
     assert named
     assert all(Path(tmp_path, folder).exists() for folder in named)
