@@ -1,6 +1,6 @@
 """Waits for hosts that are away, so that they cost a campaign no runs.
 
-A run that a host refused, or lost before it had shown anything, is made again. Each outage is written to the
+A run that a host refused, or lost before it had shown anything, is made again. Each absence is written to the
 campaign's `outages.json`, so that its verdict names the host also after it was resumed.
 """
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ..store.run_journals import RunResult
 
-OUTAGES = "outages.json"
+FILE = "outages.json"
 HOST_WAIT_SECONDS = 300.0
 """Default seconds to wait for a host. That is enough for a reboot."""
 FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 2.0, 30.0
@@ -34,7 +34,7 @@ class HostLostError(Exception):
     """A host did not come back in time."""
 
 
-class Outage(Struct):
+class Absence(Struct):
     """A time in which a host could not be used. `until` is empty while it lasts."""
 
     host: str
@@ -48,20 +48,20 @@ class Outage(Struct):
         return f"The host {self.host} has been away since {self.since} ({self.why})"
 
 
-def read_outages(campaign: Path) -> list[Outage]:
-    """Return the outages of a campaign, the oldest first. Raises UsageError if their file is damaged."""
-    file = campaign / OUTAGES
+def read_absences(campaign: Path) -> list[Absence]:
+    """Return the absences of a campaign, the oldest first. Raises UsageError if their file is damaged."""
+    file = campaign / FILE
     if not file.is_file():
         return []
-    return from_json(list[Outage], load_json(file, "The list of outages").get("outages"), str(file))
+    return from_json(list[Absence], load_json(file, "The list of absences").get("outages"), str(file))
 
 
-class Outages:
-    """The outages of a campaign. It waits up to `seconds` for each, and `tell` gets the news."""
+class Absences:
+    """The absences of a campaign. It waits up to `seconds` for each, and `tell` gets the news."""
 
     def __init__(self, campaign: Path, seconds: float, tell: Callable[[str], object]) -> None:
-        self._file, self._seconds, self._tell = campaign / OUTAGES, seconds, tell
-        self._outages = read_outages(campaign)
+        self._file, self._seconds, self._tell = campaign / FILE, seconds, tell
+        self._absences = read_absences(campaign)
         self._waiting_since: dict[str, float] = {}
         self._losses: Counter[int] = Counter()
 
@@ -76,7 +76,7 @@ class Outages:
         if not run.away or (was_begun and self._losses[run.number] >= MAX_LOSSES):
             self.saw(hosts, {})
             return False
-        if was_begun:  # all hosts were there at its start, so this outage is a new one
+        if was_begun:  # all hosts were there at its start, so this absence is a new one
             self.saw(hosts, {})
         self.wait(hosts, run.away)
         return True
@@ -94,16 +94,16 @@ class Outages:
         """Record that of some hosts, only those in `away` could not be used, and why."""
         now, lasting = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC", self._open()
         back = [each for host, each in lasting.items() if host in hosts and host not in away]
-        for outage in back:
-            outage.until = now
-            self._waiting_since.pop(outage.host, None)
-            self._tell(f"The host {outage.host} is back.")
-        self._outages += [Outage(host, why, now) for host, why in away.items() if host not in lasting]
+        for absence in back:
+            absence.until = now
+            self._waiting_since.pop(absence.host, None)
+            self._tell(f"The host {absence.host} is back.")
+        self._absences += [Absence(host, why, now) for host, why in away.items() if host not in lasting]
         for host in sorted(away.keys() - self._waiting_since.keys()):
             self._waiting_since[host] = monotonic()
             self._tell(f"{self._open()[host]}; waiting up to {self._seconds:g} s.")
         if back or away:
-            replace_file(self._file, json.dumps({"version": 1, "outages": to_json(self._outages)}, indent=1))
+            replace_file(self._file, json.dumps({"version": 1, "outages": to_json(self._absences)}, indent=1))
 
-    def _open(self) -> dict[str, Outage]:
-        return {each.host: each for each in self._outages if not each.until}
+    def _open(self) -> dict[str, Absence]:
+        return {each.host: each for each in self._absences if not each.until}

@@ -23,12 +23,13 @@ from ..search.real.records import keep_failed_start, moved
 from ..store.directory import RunDirectory
 from ..store.index import Index, Query
 from ..support.typed_json import load_text
-from .absent_hosts import HOST_WAIT_SECONDS, HostLostError, Outages
+from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
-from .plan import CampaignPlan, Test, read_plan
+from .plan import CampaignPlan, Test
+from .plan_reader import read_plan
 from .real import Searches
 from .record import CampaignRecord, has_ended, last_campaign_of, path_from_store, read_record, write_record
 from .retests import Tried, due_retests, replay_finding
@@ -154,7 +155,7 @@ def conduct(
         known = {current_id(entry.finding): entry.until for entry in campaign.plan.known if entry.finding}
         marks = marks_for_search(campaign.store, known, before=record.started)
         runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks)
-        outages = Outages(folder, host_wait, tell)
+        absences = Absences(folder, host_wait, tell)
         with closing(
             DaskCluster(runs, cluster, cluster_wait, tell)
             if cluster is not None
@@ -166,11 +167,11 @@ def conduct(
                 totals.add(run)
             journal.listener = totals.add
             try:
-                _replay_findings(campaign, outages, tell)
+                _replay_findings(campaign, absences, tell)
                 schedule.start_clock()  # replays don't count towards its time
                 progress(schedule, None)
                 _carry_out(
-                    campaign, schedule, machines, journal, outages, failed=totals.failing, progress=progress
+                    campaign, schedule, machines, journal, absences, failed=totals.failing, progress=progress
                 )
             except KeyboardInterrupt:
                 schedule.stopped = True
@@ -190,7 +191,7 @@ def _begin(campaign: Campaign) -> None:
     keep_changes({test.system for test in campaign.tests if not test.canary}, folder, before)
 
 
-def _replay_findings(campaign: Campaign, outages: Outages, tell: Callable[[str], object]) -> None:
+def _replay_findings(campaign: Campaign, absences: Absences, tell: Callable[[str], object]) -> None:
     """Replay the findings of earlier nights. Raises HostLostError if a host stays away."""
     waiting, tried = due_retests(campaign), Tried()
     while waiting:
@@ -198,7 +199,7 @@ def _replay_findings(campaign: Campaign, outages: Outages, tell: Callable[[str],
         try:
             night = replay_finding(campaign.store, due, campaign.folder.name, tell, tried)
         except HostsAwayError as error:
-            outages.wait(error.away, error.away)
+            absences.wait(error.away, error.away)
             continue
         if night:
             tell(f"{night.finding}: {night.words}")
@@ -210,7 +211,7 @@ def _carry_out(
     schedule: Schedule,
     machines: DaskCluster | ThisMachine,
     journal: CampaignJournal,
-    outages: Outages,
+    absences: Absences,
     *,
     failed: Iterable[RunResult],
     progress: Callable[[Schedule, RunResult], object],
@@ -221,7 +222,7 @@ def _carry_out(
 
     def report(done: RunResult) -> Path | None:
         test = campaign.tests[schedule.test_of(done.number)]
-        if test.hosts and outages.spoiled(done, [host.name for host in test.hosts]):
+        if test.hosts and absences.spoiled(done, [host.name for host in test.hosts]):
             return None
         kept.update(done.findings)
         rarest = min((kept[finding] for finding in done.findings), default=0)

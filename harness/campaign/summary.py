@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..conclusion.doubts import Doubt
 from ..conclusion.summary import Summary, about_cleared_outages, about_known, summary_of, unrepeated_crash
 from ..errors import UNKNOWN
+from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
@@ -26,7 +26,7 @@ from ..search.real.follow_up import settling_command
 from ..store.run_journals import RunResult, share_under_faults
 from ..support.typed_json import to_json
 from ..verdict import Cause
-from .absent_hosts import read_outages
+from .absent_hosts import read_absences
 from .baseline import judge_bounds
 from .totals import OUTCOMES, TestCounts, Totals
 from .triage import CampaignFinding, what_was_found
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 MAX_LISTED_RUNS = 5
 """Maximum number of runs that could not be carried out and are listed individually."""
-MAX_LISTED_OUTAGES = 3
+MAX_LISTED_ABSENCES = 3
 GONE = "{} failed, but the details are lost: the files were removed from the store."
 
 
@@ -67,10 +67,10 @@ def summarise(
     begun = [each for each in tallies if each.outcomes or not interrupted]  # the others get their turn later
     doubts = [doubt for each in reversed(begun) for doubt in each.doubts()]
     if gone:
-        doubts.insert(0, Doubt(GONE.format(plural(gone, "run")), Cause.HARNESS_ERROR))
+        doubts.insert(0, Doubt(Cause.HARNESS_ERROR, GONE.format(plural(gone, "run"))))
     if interrupted:
         doubts.insert(
-            0, Doubt(f"{why or 'It was interrupted'}; the same command resumes it.", Cause.INTERRUPTED)
+            0, Doubt(Cause.INTERRUPTED, f"{why or 'It was interrupted'}; the same command resumes it.")
         )
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
@@ -86,9 +86,9 @@ def summarise(
             f" {test.title}:{told}" for test in tests if (told := about_cleared_outages(test.search))
         )
         reason += _barely_searched([each for each in tests if each.too_few])
-    outages = read_outages(campaign.folder)
-    outage_sentences = [f"{each}." for each in outages if str(each) not in reason]
-    reason = " ".join([reason, *outage_sentences[-MAX_LISTED_OUTAGES:]])
+    absences = read_absences(campaign.folder)
+    about_hosts = [f"{each}." for each in absences if str(each) not in reason]
+    reason = " ".join([reason, *about_hosts[-MAX_LISTED_ABSENCES:]])
     return {
         "version": 1,
         "valid": verdict.valid,
@@ -107,7 +107,7 @@ def summarise(
         "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
         "findings": [each.to_json() for each in found],
         "bounds": bounds,
-        "outages": to_json(outages),
+        "outages": to_json(absences),
         "doubts": [doubt.sentence for doubt in doubts],
         "settle": [
             _settling(suspicion.latest, campaign.store / suspicion.latest.where)
@@ -175,7 +175,7 @@ def _conclude(
     missed = next((bound["told"] for bound in bounds if bound["state"] == "missed"), "")
     if broken:
         sentence = f"{plural(len(broken), 'run')} could not be carried out. The first: {broken[0].reason}"
-        doubts = [Doubt(sentence, Cause.HARNESS_ERROR), *doubts]
+        doubts = [Doubt(Cause.HARNESS_ERROR, sentence), *doubts]
     summary = summary_of(
         runs,
         f"{passed}, but {missed}" if missed else f"{passed}.",

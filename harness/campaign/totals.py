@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..conclusion.doubts import Doubt, doubts_about_excused
+from ..conclusion.doubts import doubts_about_excused
 from ..faults.targets import split_aim
+from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..search.extent import too_few
 from ..search.tally import SearchResult
@@ -106,23 +107,25 @@ class TestCounts:
         test, runs, name = self.test, self.outcomes.total(), self.title
         bugs = " and ".join(test.bugs)
         if self.real_runs and runs == self.outcomes[FAILED]:
-            yield Doubt(f"{name} could not be run: {self.real_runs[0].reason}", Cause.NEVER_CAME_UP)
+            yield Doubt(Cause.NEVER_CAME_UP, f"{name} could not be run: {self.real_runs[0].reason}")
             return
         if test.canary:
             if not self.outcomes["invalid"]:
                 yield Doubt(
+                    Cause.TESTED_TOO_LITTLE,
                     f"The canary, a bug ({bugs}) planted in {name} to test the campaign, was not detected "
-                    f"in {runs} runs, so this campaign may have missed real bugs too."
+                    f"in {runs} runs, so this campaign may have missed real bugs too.",
                 )
             return
         if not runs:
             yield Doubt(
-                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs."
+                Cause.TESTED_TOO_LITTLE,
+                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs.",
             )
             return
         too_few_left = () if test.bugs else doubts_about_excused(self.excused, self.outcomes["valid"])
         for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
-            yield Doubt(f"{name}: {doubt.sentence}", doubt.cause)
+            yield Doubt(doubt.cause, f"{name}: {doubt.sentence}")
 
 
 class Totals:

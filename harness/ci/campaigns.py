@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ..campaign.plan import read_plan
+from ..campaign.plan_reader import read_plan
 from ..plugins import registry
 from ..plugins.allowed_code import systems_come_from_a_file
 from ..support.typed_json import load_text, parse_toml

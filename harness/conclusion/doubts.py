@@ -11,9 +11,10 @@ rough to show that, so all runs together get the sanity check `operations-comple
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from ..judging.rules.attempts import missing_beyond_chance
+from ..judging.rules.objections import Doubt
 from ..verdict import Cause
 from .suspicions import OUTAGE_CAUSES
 from .tally import by_reason
@@ -30,13 +31,6 @@ FEW_RUNS = 100
 """With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
 
 
-class Doubt(NamedTuple):
-    """A reason why runs prove nothing: a sentence for the reader, and its cause for programs."""
-
-    sentence: str
-    cause: Cause = Cause.TESTED_TOO_LITTLE
-
-
 def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> Iterator[Doubt]:
     """Yield the doubts about some runs, the most basic one first.
 
@@ -46,68 +40,72 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     yield from _unrepeatable(tally, counted)
     yield from _unserved(tally, counted)
     if tally.interrupted or not tally.runs:
-        yield Doubt(f"The search ended early, after {counted}.", Cause.INTERRUPTED)
+        yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.")
     if suspicions := tally.open_suspicions:
         run = suspicions[0].latest
         yield Doubt(
+            Cause.DID_NOT_SERVE,
             f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
             f"{run.seed}: {run.reason}",
-            Cause.DID_NOT_SERVE,
         )
     if len(outages := tally.unexplained_outages) > 1:
         yield Doubt(
+            Cause.DID_NOT_SERVE,
             f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
             f"repeated, so it may be a bug that shows only now and then. With seed {outages[0].seed}: "
             f"{outages[0].reason}",
-            Cause.DID_NOT_SERVE,
         )
     undecided = {seed: why for seed, why in tally.undecided.items() if OUTAGE_CAUSES.isdisjoint(why.causes)}
     if undecided and 2 * len(undecided) > tally.runs - len(tally.findings):
         commonest = undecided[by_reason(undecided)[0][0]]
         yield Doubt(
-            f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}", Cause.NOT_DECIDED
+            Cause.NOT_DECIDED, f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}"
         )
     if bugs and not tally.findings:
-        yield Doubt(f"The seeded bug {' and '.join(bugs)} was not found in {counted}: search for longer.")
+        yield Doubt(
+            Cause.TESTED_TOO_LITTLE,
+            f"The seeded bug {' and '.join(bugs)} was not found in {counted}: search for longer.",
+        )
     recurrences = Counter(cause for why in undecided.values() for cause in why.suspicious)
     for cause, times in recurrences.most_common(1):
         if times > 1:
             example = next(why.reason for why in undecided.values() if cause in why.suspicious)
             sentence = f"{times:,} of {counted} were inconclusive for one reason, which may hide a bug"
-            yield Doubt(f"{sentence}: {example}", Cause.NOT_DECIDED)
+            yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}")
 
 
 def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
     """Yield a doubt if known findings have left too few valid runs. A run that failed is no evidence."""
     if valid < LEAST_VALID_SHARE * (excused + valid):
         yield Doubt(
+            Cause.TESTED_TOO_LITTLE,
             f"Known findings failed {excused:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
-            "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need."
+            "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need.",
         )
 
 
 def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
     if tally.divergence:
         consequence = "they prove nothing" if tally.runs else "nothing was searched"
-        yield Doubt(f"Runs can't be repeated, so {consequence}. {tally.divergence}", Cause.SET_UP)
+        yield Doubt(Cause.SET_UP, f"Runs can't be repeated, so {consequence}. {tally.divergence}")
     if tally.stuck:
         why = f"{tally.stuck[:1].upper()}{tally.stuck[1:]}"
-        yield Doubt(f"The search stopped after {counted}. {why}", Cause.INTERRUPTED)
+        yield Doubt(Cause.INTERRUPTED, f"The search stopped after {counted}. {why}")
     if tally.unrepeated:
         seeds = sorted(tally.unrepeated)[:SEEDS_NAMED]
         yield Doubt(
+            Cause.SET_UP,
             f"Runs are not deterministic: the violation of seed {', '.join(map(str, seeds))} did not recur "
             f"when repeated. It was: {tally.unrepeated[seeds[0]]}",
-            Cause.SET_UP,
         )
 
 
 def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
     if tally.outcomes and not tally.outcomes["ok"]:
         yield Doubt(
+            Cause.DID_NOT_SERVE,
             f"In {counted} no operation succeeded, so nothing was tested: {tally.outcomes['fail']} failed, "
             f"{tally.outcomes['info']} had an unknown outcome. Do the nodes answer?",
-            Cause.DID_NOT_SERVE,
         )
     elif never := sorted(missing_beyond_chance(tally.tried, tally.succeeded)):
         advice = "Check that the system supports that operation, or choose a workload without it."
@@ -117,7 +115,7 @@ def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
                 "that the system supports that operation."
             )
         yield Doubt(
+            Cause.DID_NOT_SERVE,
             f"No {' or '.join(never)} succeeded in {sum(tally.tried[f] for f in never):,} tries, so a bug "
             f"could have gone unseen. {advice}",
-            Cause.DID_NOT_SERVE,
         )

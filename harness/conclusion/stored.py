@@ -14,7 +14,9 @@ from msgspec.json import decode, encode
 from msgspec.structs import replace
 
 from ..errors import UsageError, writing
-from .doubts import Doubt, doubts_about_excused
+from ..judging.rules.objections import Doubt
+from ..verdict import Cause
+from .doubts import doubts_about_excused
 from .summary import Summary, summary_of
 
 if TYPE_CHECKING:
@@ -59,7 +61,7 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary
     conclusions = [conclusion for conclusion in _read(store / CONCLUSIONS) if conclusion.ended >= since]
     doubts: list[Doubt] = []
     for conclusion in conclusions:
-        doubts += map(Doubt, conclusion.doubts)
+        doubts += (Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in conclusion.doubts)
         doubts += doubts_about_excused(conclusion.invalid_runs, conclusion.valid_runs)
     excused = sum(conclusion.invalid_runs for conclusion in conclusions)
     valid = sum(conclusion.valid_runs for conclusion in conclusions)

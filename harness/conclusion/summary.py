@@ -11,8 +11,9 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Valid
 
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from ..judging.rules.objections import Doubt
 from ..verdict import Cause, Verdict
-from .doubts import Doubt, doubts_about
+from .doubts import doubts_about
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -59,7 +60,7 @@ class Summary(Struct, frozen=True, kw_only=True):
         }
 
 
-def conclude(
+def conclude_runs(
     tally: Tally,
     *,
     passed: str = "",
@@ -96,7 +97,7 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
     """Return the verdict on runs of which each has to pass, as those of `run --runs`."""
     counts, runs = Counter(verdict.valid for verdict in verdicts), len(verdicts)
     doubts = [
-        Doubt(f"Run {number} of {runs} was UNKNOWN: {verdict.reason}", Cause.NOT_DECIDED)
+        Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} was UNKNOWN: {verdict.reason}")
         for number, verdict in enumerate(verdicts, 1)
         if verdict.valid == "unknown"
     ]

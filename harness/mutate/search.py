@@ -12,7 +12,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from ..conclusion.summary import conclude
+from ..conclusion.summary import conclude_runs
 from ..errors import HarnessError, UsageError
 from ..search.explore import explore, search_task
 from ..search.generate.space import Limits, open_space
@@ -84,7 +84,7 @@ class _Job:
             return Result("crashed", reason=campaign.stuck)
         if campaign.runs < self.seeds:
             return Result("undecided", reason=f"only {campaign.runs} seeds ran within --time-limit")
-        summary = conclude(campaign, bugs=campaign.task.bugs)
+        summary = conclude_runs(campaign, bugs=campaign.task.bugs)
         return Result("survived") if summary.valid is True else Result("undecided", reason=summary.reason)
 
 
@@ -144,6 +144,6 @@ def _check_unchanged(task: Task, seeds: int, jobs: int) -> None:
             f"{task.system} fails with seed {failing[0]} without any mutation. Fix that first: "
             "`splitbrain explore` shows it."
         )
-    summary = conclude(campaign)
+    summary = conclude_runs(campaign)
     if summary.valid is not True:
         raise UsageError(f"{task.system} is UNKNOWN without any mutation. {summary.reason}")

@@ -29,10 +29,10 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from msgspec import structs
 
-from ..conclusion.doubts import Doubt
-from ..conclusion.summary import conclude
+from ..conclusion.summary import conclude_runs
 from ..conclusion.tally import Tally
 from ..faults.plan import Plan
+from ..judging.rules.objections import Doubt
 from ..simulation.check_case import Assessment, assess
 from ..simulation.run_result import functions_of
 from ..simulation.simulate import SimulatedOutcome, simulate
@@ -135,9 +135,9 @@ class Regression:
             )
         # A larger run would not mend a property that raised.
         raised = [
-            Doubt(check.reason, Cause.SET_UP) for check in self.passed_checks if check.cause == Cause.SET_UP
+            Doubt(Cause.SET_UP, check.reason) for check in self.passed_checks if check.cause == Cause.SET_UP
         ]
-        summary = conclude(self.tally, passed=passed, doubts=raised)
+        summary = conclude_runs(self.tally, passed=passed, doubts=raised)
         return replace(verdict, valid=summary.valid, reason=summary.reason, checks=self.passed_checks)
 
     def to_json(self) -> dict[str, Any]:
@@ -271,7 +271,7 @@ class _Search:
         still serve that operation without faults.
         """
         tally, case = deepcopy(self._tally), self._first.case
-        if self.is_gone and conclude(tally).valid is not True:
+        if self.is_gone and conclude_runs(tally).valid is not True:
             plan = Plan(case.plan.seed, CALM_SECONDS, 0.0)
             calm = structs.replace(case, plan=plan, operations=None, crash_points=(), overrides=())
             tally.add(self._passed(simulate(calm, self._resolved)))

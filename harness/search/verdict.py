@@ -10,14 +10,14 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING, Any
 
-from ..conclusion.doubts import Doubt
-from ..conclusion.summary import Summary, about_known, conclude
+from ..conclusion.summary import Summary, about_known, conclude_runs
 from ..conclusion.tally import by_reason
 from ..faults.base import not_promised
 from ..faults.targets import split_aim
+from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..support.typed_json import to_json
-from ..verdict import kind_in_words
+from ..verdict import Cause, kind_in_words
 from .extent import too_few
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ def conclude_search(search: SearchResult, *, may_be_short: bool = False) -> Summ
         map(kind_in_words, dict.fromkeys(kind for run in search.findings for kind in run.kinds))
     )
     runs = "1 run" if search.runs == 1 else f"{search.runs} runs"
-    return conclude(
+    return conclude_runs(
         search,
         passed=f"No violation in {runs}.",
         violated=f"{len(search.findings)} of {runs} violated a property: {kinds}.",
@@ -117,9 +117,11 @@ def _replay_of(file: str | None) -> dict[str, str | None]:
 def _shortfalls(search: SearchResult, *, may_be_short: bool) -> Iterator[Doubt]:
     few = too_few(search.runs)
     if few and not may_be_short:
-        yield Doubt(f"No violation in {few} (--runs, --time-limit).")
+        yield Doubt(Cause.TESTED_TOO_LITTLE, f"No violation in {few} (--runs, --time-limit).")
     if search.missed and not (few or search.restricted or search.task.bugs):
-        yield Doubt(" ".join(f"No run saw {article(name)}." for name in search.missed))
+        yield Doubt(
+            Cause.TESTED_TOO_LITTLE, " ".join(f"No run saw {article(name)}." for name in search.missed)
+        )
 
 
 def article(name: str) -> str:
@@ -159,10 +161,10 @@ def _conclude_crashes(search: CrashSearch) -> Summary:
             f"The runs at {len(tally.undecided)} of {search.points} crash points were inconclusive: "
             f"{tally.undecided[min(tally.undecided)].reason}"
         )
-    return conclude(
+    return conclude_runs(
         tally,
         passed=f"No crash at any of the {search.points} points violated a property.",
         violated=f"A crash at {len(search.harmful)} of {search.tried} points violated a property.",
         bugs=search.case.bugs,
-        doubts=map(Doubt, doubts),
+        doubts=(Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in doubts),
     )

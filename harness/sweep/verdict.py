@@ -31,9 +31,9 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..compat.sweeps import old_books
-from ..conclusion.doubts import Doubt
-from ..conclusion.summary import conclude
+from ..conclusion.summary import conclude_runs
 from ..conclusion.tally import Tally
+from ..judging.rules.objections import Doubt
 from ..store.run_journals import RunResult
 from ..support.typed_json import to_json
 from ..verdict import Cause
@@ -63,12 +63,12 @@ def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict
         if any(not violation["has_faults"] for violation in violations):
             violated = f"{name} broke a property under the workload's plain load, without any fault."
     sweep_doubts = [*steps.doubts, *_doubts(sweep, counts, {violation["kind"] for violation in violations})]
-    summary = conclude(
+    summary = conclude_runs(
         _tally(name, experiments, violations, interrupted=progress.interrupted),
         passed=f"No violation in {counted(len(experiments), 'trial')}: {steps.extent(experiments)}",
         violated=violated,
         bugs=space.fixed.bugs,
-        leading=map(Doubt, sweep_doubts),
+        leading=(Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in sweep_doubts),
         unit="trial",
     )
     used, messages = {experiment.fault for experiment in experiments}, _messages(sweep)

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.campaign import absent_hosts
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.campaign.real import Searches
 from splitbrain.main import main
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.main import main
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.campaign.journal import CampaignJournal, read_runs
-from splitbrain.campaign.plan import WORDS, read_plan
+from splitbrain.campaign.plan_reader import WORDS, read_plan
 from splitbrain.campaign.real import Searches
 from splitbrain.campaign.runs import Runs
 from splitbrain.campaign.schedule import Schedule

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from splitbrain.backends.hosts.inventory import read_host, read_hosts
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
 from splitbrain.runner.prepare import RunOptions, prepare

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.conclusion.summary import conclude
+from splitbrain.conclusion.summary import conclude_runs
 from splitbrain.conclusion.tally import Tally
 from splitbrain.store.run_journals import RunResult
 
@@ -21,10 +21,10 @@ def repeated(seed, rate=60, **outage):
     [({}, "unknown"), ({"was_overloaded": True}, True), ({"causes": ("did-not-serve", "interrupted")}, True)],
 )
 def test_an_outage_that_nothing_explains_is_named_and_a_second_one_is_no_pass(second, valid):
-    summary = conclude(Tally.of([*repeated(1), *repeated(2, **second)]))
+    summary = conclude_runs(Tally.of([*repeated(1), *repeated(2, **second)]))
     assert (summary.valid, "had an outage that nothing explains" in summary.reason) == (valid, True)
 
 
 def test_a_pass_under_less_load_says_that_the_heavy_load_failed():
-    assert "A heavy load failed" in conclude(Tally.of(repeated(1, rate=600))).reason
-    assert "heavy" not in conclude(Tally.of(repeated(1))).reason
+    assert "A heavy load failed" in conclude_runs(Tally.of(repeated(1, rate=600))).reason
+    assert "heavy" not in conclude_runs(Tally.of(repeated(1))).reason

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.plugins import allowed_code
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again

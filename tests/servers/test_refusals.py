@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.backends.hosts.inventory import read_host
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.generate.space import Limits, open_space

@@ -6,7 +6,8 @@ from dataclasses import fields
 import click
 import pytest
 
-from splitbrain.campaign.plan import NUMBERS, read_plan
+from splitbrain.campaign.plan import NUMBERS
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.cli.help import OF_A_RUN, TOPICS
 from splitbrain.cli.run import find_hosts, run
 from splitbrain.errors import UsageError

@@ -7,7 +7,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import splitbrain
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.main import main
 from splitbrain.plugins import registry

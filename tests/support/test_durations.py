@@ -4,7 +4,7 @@ import click
 import pytest
 
 from splitbrain.analysis.options import CheckOptions
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.cli import command
 from splitbrain.cli.options import Duration
 from splitbrain.errors import UsageError

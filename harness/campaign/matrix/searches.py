@@ -19,7 +19,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ...backends.capabilities import is_simulated
-from ...conclusion.summary import conclude
+from ...conclusion.summary import conclude_runs
 from ...conclusion.tally import Tally
 from ...runner.prepare import RunOptions
 from ...spec.options import run_words
@@ -111,7 +111,7 @@ def _run(search: Search, store: Path) -> BugSearchResult:
             return result
         _forget(verdict, store)
         if not search.bugs:
-            summary = conclude(Tally.of([result]))
+            summary = conclude_runs(Tally.of([result]))
             return result if summary.valid is True else replace(result, verdict=FAILED, reason=summary.reason)
         if result.seconds >= search.seconds or runs == search.seeds:
             return result

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ...backends.capabilities import is_simulated
-from ...conclusion.doubts import Doubt
 from ...conclusion.summary import Summary, summary_of
 from ...faults.base import not_promised
+from ...judging.rules.objections import Doubt
 from ...plugins import registry
 from ...verdict import Cause
 
@@ -66,19 +66,19 @@ def _conclude(
     doubts = []
     if cut_short:
         doubts.append(
-            Doubt(f"The search for the seeded bugs was interrupted: {sentence}.", Cause.INTERRUPTED)
+            Doubt(Cause.INTERRUPTED, f"The search for the seeded bugs was interrupted: {sentence}.")
         )
     if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
         doubts.append(
             Doubt(
-                f"{sentence}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
                 Cause.NOT_DECIDED,
+                f"{sentence}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
             )
         )
     if not tried:
-        doubts.append(Doubt("There was no seeded bug to search for."))
+        doubts.append(Doubt(Cause.TESTED_TOO_LITTLE, "There was no seeded bug to search for."))
     if results[FOUND] < tried:
-        doubts.append(Doubt(f"{sentence}."))
+        doubts.append(Doubt(Cause.TESTED_TOO_LITTLE, f"{sentence}."))
     violated = f"Without any seeded bug, {listed(accused)} violated a property." if accused else ""
     return summary_of(
         runs, f"{sentence}.", violated, doubts, is_violated=bool(accused), interrupted=cut_short

@@ -15,7 +15,7 @@ from math import ceil
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...conclusion.summary import conclude
+from ...conclusion.summary import conclude_runs
 from ...conclusion.tally import Tally
 from ...errors import HarnessError, UsageError
 from ...support.workers import cores, results
@@ -278,7 +278,7 @@ class Bisection:
         if shown.run is None or shown.objection or not is_drawn(number):
             return shown
         self._passes[place].add(shown.run)
-        summary = conclude(self._passes[place])
+        summary = conclude_runs(self._passes[place])
         return shown if summary.valid is True else shown._replace(objection=summary.reason)
 
     def _gives_up(self, place: int, runs: int, last: Shown) -> bool:

@@ -13,13 +13,14 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
-from ...conclusion.doubts import Doubt
-from ...conclusion.summary import Summary, about_known, conclude
+from ...conclusion.summary import Summary, about_known, conclude_runs
 from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
 from ...findings.titles import best_title
+from ...judging.rules.objections import Doubt
 from ...spec.members import read_members
 from ...store.run_journals import share_under_faults
+from ...verdict import Cause
 from .coverage import ERROR, LOG_LINE, assertions_in
 from .follow_up import settling_command
 
@@ -98,9 +99,14 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
         faults = listed(untested, "or")
         found = "No other violation" if tally.findings else "No violation"
         advice = "Give the search more time with --time-limit."
-        doubts.append(Doubt(f"{found} in {runs}, but no run that passed had the fault {faults}. {advice}"))
+        doubts.append(
+            Doubt(
+                Cause.TESTED_TOO_LITTLE,
+                f"{found} in {runs}, but no run that passed had the fault {faults}. {advice}",
+            )
+        )
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""
-    return conclude(
+    return conclude_runs(
         tally,
         passed=f"No violation in {runs} of {space.system.name}{unknown}.{_if_short(progress)}",
         violated=f"{len(tally.findings)} of {runs} of {space.system.name} had a violation.",

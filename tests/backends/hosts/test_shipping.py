@@ -12,7 +12,7 @@ from splitbrain.backends.events import ServerProgram
 from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
 from splitbrain.backends.hosts.supplies import MAX_UPLOAD_BYTES, supplies_of_nodes
-from splitbrain.campaign.plan import read_plan
+from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.judging.remarks.programs import remarks_on_programs
 from splitbrain.plugins import registry

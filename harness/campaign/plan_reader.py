@@ -1,0 +1,359 @@
+"""Reads a campaign file (`plan.py`) into its tests, and reports each mistake with its line and column."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime as dt
+import math
+import os
+import re
+from typing import TYPE_CHECKING, Any
+
+from msgspec import Struct
+from msgspec.structs import fields, replace
+
+from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
+from ..backends.hosts.inventory import NamedHost, read_host, read_hosts
+from ..errors import UsageError, meant
+from ..limits import TESTS
+from ..plugins import registry
+from ..plugins.source_files import is_path
+from ..runner.prepare import find_promises, named_bugs
+from ..running.endpoints import refuse_secrets
+from ..spec.members import as_typed
+from ..spec.options import flag_of, with_settings
+from ..spec.workload_options import TAKES
+from ..support.durations import seconds_in
+from ..support.server_settings import SKIP_IDLE
+from ..support.typed_json import MisfitError, check_values, from_json, load_text, parse_toml
+from .bounds import read_bound
+from .plan import NUMBERS, CampaignPlan, Canary, Entry, Known, Several, Test
+from .toml_places import locate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+WORDS = [each.encode_name for each in fields(Entry)]
+OPTION = re.compile(r"--([a-z][a-z-]+)")
+
+COMBINED = ("system", "on", "bug", "workload", "faults")
+"""The keys of an entry that may have several values, in the order in which they are validated."""
+
+REAL_ONLY = ("plan", "bounds", "hosts", "jobs", *(flag_of(name).removeprefix("--") for name in NUMBERS))
+"""The keys of an entry that apply only to real runs."""
+
+USUAL_CANARY = ("kv", "ack-before-sync")
+"""The canary for each backend on which the plan names none."""
+SIMULATED_TRIES, REAL_TRIES = 100, 5
+"""Number of runs within which a canary must be detected."""
+
+
+def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
+    """Return a plan and its tests, canaries last.
+
+    Raises:
+        UsageError: it is unreadable, malformed or unsupported. The message begins with file, line and column.
+    """
+    text = load_text(path, "The campaign file")
+    document = parse_toml(text, path)
+    reader = _Reader(path, text, document)
+    try:
+        _read_durations(document)
+        check_values(document, "")
+        plan = from_json(CampaignPlan, document, "")
+    except MisfitError as error:
+        raise reader.misfit(error) from error
+    return plan, tuple(reader.tests(plan))
+
+
+def _read_durations(document: dict[str, Any]) -> None:
+    """Replace durations such as "5m" by numbers. Any other text stays, and is refused with its place."""
+    entries = document.get("tests")
+    places = [(document, "hours", 3600), (document, "shrink", 1)]
+    places += [
+        (each, key, 1)
+        for key in ("time-limit", "recovery")
+        for each in (entries if isinstance(entries, list) else ())
+        if isinstance(each, dict)
+    ]
+    for table, key, unit in places:
+        text = table.get(key)
+        if isinstance(text, str) and not text[-1:].isdigit() and (seconds := seconds_in(text)) is not None:
+            table[key] = seconds / unit
+
+
+class _Reader:
+    """Turns the entries of a plan into tests, and reports errors with their position in the text."""
+
+    def __init__(self, path: Path, text: str, document: Mapping[str, Any]) -> None:
+        self._path, self._text, self._document = path, text, document
+
+    def mistake(self, sentence: str, at: tuple[str | int, ...], *, key: bool = False) -> UsageError:
+        """Return an error with the line and column of a value or key."""
+        line, column = locate(self._text, at, key=key)
+        return UsageError(f"{self._path}:{line}:{column}: {sentence}")
+
+    def misfit(self, error: MisfitError) -> UsageError:
+        """Return the error for a malformed plan. For an unknown key it lists the known ones."""
+        if not error.path:
+            missing = "the file has no [[tests]]; add one with a `system`."
+            return self.mistake(error.sentence if "tests" in self._document else missing, ())
+        tables: dict[Any, type[Struct]] = {"tests": Entry, "known": Known, "canary": Canary}
+        table = tables.get(error.path[0], CampaignPlan)
+        known = [each.encode_name for each in fields(table)]
+        word = str(error.path[-1])
+        if word == "until":
+            return self.mistake("`until` must be a date, such as 2027-01-31.", error.path)
+        if word in known or not error.unknown_field:
+            return self.mistake(error.sentence, error.path)
+        where = "at the top of a campaign file" if table is CampaignPlan else f"in [[{error.path[0]}]]"
+        sentence = f"there is no `{word}` {where}{meant(word, known)}; it has {', '.join(known)}."
+        return self.mistake(sentence, error.path, key=True)
+
+    @contextlib.contextmanager
+    def _at(self, *path: str | int, system: str = "") -> Iterator[None]:
+        """Add the position in the plan to a `UsageError` from the block, and the system that it is about."""
+        try:
+            yield
+        except UsageError as error:
+            # If the message names another option of `run` that the entry has as a key, point there.
+            entry, sentence = self._document[str(path[0])][path[1]], str(error)
+            named = [each for each in OPTION.findall(sentence) if each in entry and each not in path]
+            sentence = OPTION.sub(
+                lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], sentence
+            )
+            name = registry.find("systems", system).value.name if system else ""
+            sentence = sentence if sentence.startswith(name) else f"{name}: {sentence}"
+            raise self.mistake(sentence, (*path[:2], named[0]) if named else path) from error
+
+    def _check_whole(self, plan: CampaignPlan) -> None:
+        """Check what needs no system to be loaded."""
+        if plan.hours is None and plan.runs is None and any(each.runs is None for each in plan.tests):
+            raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
+        count = sum(
+            math.prod(len(_several(getattr(each, name) or "")) for name in COMBINED)
+            * math.prod(
+                len(values)
+                for values in (*each.settings.values(), *each.workload_options.values())
+                if isinstance(values, list)
+            )
+            for each in plan.tests
+        )
+        if count > TESTS.most:
+            raise self.mistake(f"{TESTS.exceeded(count)}; combine fewer choices.", ("tests",))
+        for number, known in enumerate(plan.known):
+            if (known.finding is None) == (None in (known.system, known.kind)):
+                sentence = "[[known]] needs either `finding`, or both `system` and `kind`."
+                raise self.mistake(sentence, ("known", number))
+
+    def tests(self, plan: CampaignPlan) -> Iterator[Test]:
+        """Yield all tests of a plan, its canaries last."""
+        self._check_whole(plan)
+        tests: list[Test] = []
+        mistakes = []
+        for number, entry in enumerate(plan.tests):
+            try:
+                tests += self._combinations(entry, number)
+            except UsageError as error:  # the other entries may have mistakes of their own
+                mistakes.append(str(error))
+        if mistakes:
+            raise UsageError("\n".join(mistakes))
+        yield from tests
+        backends = {test.on: test for test in tests}
+        tested = {registry.find("systems", test.system).value.name for test in tests}
+        names = sorted({*tested, *registry.names("systems")})
+        for number, known in enumerate(plan.known):
+            if known.system is not None and known.system not in names:
+                sentence = f"there is no system {known.system!r}{meant(known.system, names)}; the file tests "
+                raise self.mistake(f"{sentence}{', '.join(sorted(tested))}.", ("known", number, "system"))
+        for number, canary in enumerate(plan.canary):
+            with self._at("canary", number, "bug"):
+                yield self._canary(canary, backends[canary.on].hosts if canary.on in backends else ())
+        for on in sorted(backends.keys() - {each.on for each in plan.canary}):
+            system, bug = USUAL_CANARY
+            yield self._canary(Canary(system=system, bug=bug, on=on), backends[on].hosts)
+
+    def _canary(self, canary: Canary, hosts: tuple[NamedHost, ...]) -> Test:
+        found = registry.find("systems", self._beside(canary.system))
+        bugs = tuple(bug.name for bug in named_bugs(found.value, (canary.bug,)))
+        runs = SIMULATED_TRIES if is_simulated(canary.on) else REAL_TRIES
+        test = Test(system=_reference(found), on=canary.on, bugs=bugs, hosts=hosts, canary=True, runs=runs)
+        test.check()
+        return test
+
+    def _combinations(self, entry: Entry, number: int) -> Iterator[Test]:
+        """Yield an entry's tests. Keys are added one by one, so an error points at the key that fails."""
+        found = [self._common(entry, number)]
+        for name in COMBINED:
+            given = getattr(entry, name)
+            grown = []
+            for place, word in enumerate([given] if given is None else _several(given)):
+                at = () if given is None or isinstance(given, str) else (place,)
+                with self._at("tests", number, name, *at):
+                    value = self._word(name, word)
+                for before in found:
+                    with self._at("tests", number, name, *at, system=before.system or value):
+                        grown.append(_with(before, name, value))
+                        grown[-1].check()
+            found = grown
+        if entry.skip_idle is not None:
+            found = [*self._with_settings(found, SKIP_IDLE, entry.skip_idle, number, "skip-idle")]
+        for name, given in entry.settings.items():
+            found = [*self._with_settings(found, name, given, number, "settings", name)]
+        found = self._with_workload_options(found, entry, number)
+        real_only = [name for name in REAL_ONLY if name in self._document["tests"][number]]
+        if real_only and any(test.shares_machine for test in found):
+            raise self.mistake(
+                f"`{real_only[0]}` applies only to real runs; set `on` to a real backend, or move the "
+                "simulated runs to a separate [[tests]].",
+                ("tests", number, real_only[0]),
+                key=True,
+            )
+        if entry.plan is not None:
+            found = [replace(test, plan=str((self._path.parent / entry.plan).resolve())) for test in found]
+            for test in found:
+                with self._at("tests", number, "plan", system=test.system):
+                    test.check()
+        for each in found:
+            yield replace(each, weight=entry.weight / len(found))
+
+    def _with_settings(self, tests: list[Test], name: str, given: Any, *path: str | int) -> Iterator[Test]:
+        for test in tests:
+            with self._at("tests", *path, system=test.system):
+                yield from _with_setting(test, name, given)
+
+    def _with_workload_options(self, tests: list[Test], entry: Entry, number: int) -> list[Test]:
+        for name, given in entry.workload_options.items():
+            with self._at("tests", number, "workload-options", name):
+                tests = [each for test in tests for each in _with_workload_option(test, name, given)]
+        return tests
+
+    def _common(self, entry: Entry, number: int) -> Test:
+        for place, on in enumerate(_several(entry.on or ())):
+            if on not in BACKENDS:
+                at = () if isinstance(entry.on, str) else (place,)
+                sentence = f"there is no backend {on!r}; known are {', '.join(BACKENDS)}."
+                raise self.mistake(sentence, ("tests", number, "on", *at))
+        with self._at("tests", number, "property" if entry.properties else "promise"):
+            names = (*_several(entry.promise), *_several(entry.properties))
+            promises = find_promises([self._beside(name) for name in names])
+        with self._at("tests", number, "hosts"):
+            hosts = tuple(host for each in _several(entry.hosts) for host in self._hosts(each))
+        with self._at("tests", number, "bounds"):
+            for each in _several(entry.bounds):
+                read_bound(each)
+        with self._at("tests", number, "at" if entry.at else "system"):
+            refuse_secrets(_several(entry.at), "A campaign file")
+            commands = entry.commands and self._path.parent / entry.commands
+            short: dict[str, Any] = {"at": entry.at, "commands": commands or None}
+            short |= {
+                "load": entry.load,
+                "check": entry.check,
+                "recovery": entry.recovery,
+                "accept": entry.accept,
+                "image": entry.image,
+                "program": self._program(entry.program),
+                "upgrade_to": self._program(entry.upgrade_to),
+                "disk": entry.disk,
+                "spare": entry.spare,
+                "without": entry.without,
+            }
+            settings = with_settings(short)["settings"]
+        return Test(
+            system="",
+            settings=settings,
+            on=(LOCAL if entry.at else SSH if hosts else "") if entry.on is None else _several(entry.on)[0],
+            faults=(),
+            nodes=None if entry.nodes is None else str(entry.nodes),
+            promises=promises,
+            hosts=hosts,
+            numbers=tuple((name, value) for name in NUMBERS if (value := getattr(entry, name)) is not None),
+            bounds=_several(entry.bounds),
+            runs=entry.runs,
+            jobs=entry.jobs,
+        )
+
+    def _program(self, name: str | None) -> str | None:
+        """Return the absolute path of a program beside the plan. Any other name may be that of an image."""
+        path = (self._path.parent / (name or "")).absolute()
+        return str(path) if name and os.path.exists(path) else name  # noqa: PTH110  it never raises
+
+    def _hosts(self, text: str) -> tuple[NamedHost, ...]:
+        """Return the host that a text names as `--host` does, or those in a file, as `--hosts` does."""
+        name, file = "".join(text.split()[:1]), self._path.parent / text
+        is_file = os.path.isfile(file) or ("/" in name and "://" not in name)  # noqa: PTH113  it never raises
+        return read_hosts(file) if is_file else (read_host(text),)
+
+    def _word(self, name: str, word: str | None) -> Any:
+        """Convert a value from the plan to the form that a `Test` holds."""
+        if word is None or name == "bug":
+            return word
+        if name == "system":
+            return _reference(registry.find("systems", self._beside(word)))
+        if name == "faults":
+            words = [each.strip() for each in word.split(",")]
+            return () if words == ["none"] else tuple(self._beside(each) for each in words)
+        return self._beside(word)
+
+    def _beside(self, name: str) -> str:
+        """Return a name, with any file path in it made absolute relative to the plan."""
+        place, colon, attribute = name.rpartition(":")
+        if not colon and "/" in name:  # an executable
+            return os.path.abspath(self._path.parent / name)  # noqa: PTH100  a link keeps its name
+        is_file = colon and is_path(place)
+        return f"{(self._path.parent / place).resolve()}:{attribute}" if is_file else name
+
+
+def _with(test: Test, name: str, value: Any) -> Test:
+    if name == "system" and not test.on:
+        on = SIM if can(registry.find("systems", value).value, STEPS) else NETNS
+        return replace(test, system=value, on=on)
+    if name == "on":
+        return replace(test, on=value or test.on)
+    if name != "bug":
+        return replace(test, **{name: value})
+    system = registry.find("systems", test.system).value
+    return replace(test, bugs=tuple(bug.name for bug in named_bugs(system, (value,) if value else ())))
+
+
+def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
+    """Yield a test with each value of a setting. A list is several values, unless the setting takes a list.
+
+    Raises:
+        UsageError: the system has no such setting, or can't work with a value.
+    """
+    takes_list = isinstance(registry.find("systems", test.system).value.settings.get(name), list | tuple)
+    several = isinstance(given, list) and (not takes_list or any(isinstance(each, list) for each in given))
+    if several and not given:
+        raise UsageError(f"the setting {name} has no value; give at least one.")
+    for value in given if several else [given]:
+        try:
+            changed = replace(test, settings=(*test.settings, as_typed({name: value})))
+        except TypeError:
+            raise UsageError(f"the setting {name} can't be a date or a time; put it in quotes.") from None
+        changed.check()
+        yield changed
+
+
+def _with_workload_option(test: Test, name: str, given: Any) -> Iterator[Test]:
+    """Yield a test with each value of an option. A list is several values, except for `takes`.
+
+    Raises:
+        UsageError: the workload has no such option, or can't work with a value.
+    """
+    values = given if isinstance(given, list) and name != TAKES else [given]
+    if not values or any(isinstance(value, dt.date | dt.time) for value in values):
+        raise UsageError(f"the workload option {name} needs a number, a text, true or false.")
+    for value in values:
+        changed = replace(test, workload_options=(*test.workload_options, as_typed({name: value})))
+        changed.check()
+        yield changed
+
+
+def _several(given: Several) -> tuple[str, ...]:
+    return (given,) if isinstance(given, str) else tuple(given)
+
+
+def _reference(found: registry.Plugin) -> str:
+    return found.reference if found.file else found.name
