@@ -121,7 +121,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     remark = advice = ""
     tested = OK in history.status  # where nothing completed, the search says that nothing was tested
     if model.dependencies and tested and (plain or (usual and isinstance(model, MultiRegister))):
-        from .isolation.check import KNOWN, OVERRULED, SOLVER_MISSING, check_isolation
+        from .isolation.check import OVERRULED, check_isolation
 
         cells = {} if plain else model.starting(initial)[1]
         asked = STRICT if level == LINEARIZABLE else level
@@ -131,9 +131,8 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
         # The search knows only strict serializability, so it can't stand in for a weaker level.
         if weaker or result.valid != "unknown":
             return result
-        remark = f" {OVERRULED}" * (OVERRULED in result.reason)
-        advice = f" {SOLVER_MISSING}" * result.reason.startswith(SOLVER_MISSING)
-        advice += "".join(result.reason.partition(KNOWN)[1:])
+        remark = f" {OVERRULED}" * result.is_overruled
+        advice = f" {result.advice}".rstrip()
     elif weaker and tested:
         raise ModelMismatch(
             f"With --nil-reads, --method, or lists that are not initially empty, only {STRICT} can be "

@@ -32,6 +32,17 @@ class Violation:
 
 
 @dataclass(frozen=True)
+class Offer:
+    """One answer to a question about a log: the `options` to give if a `condition` holds."""
+
+    condition: str
+    options: str
+
+    def __str__(self) -> str:
+        return f"{self.condition}, use {self.options}."
+
+
+@dataclass(frozen=True)
 class CheckResult:
     """The outcome of one checker over one history or one run's notes."""
 
@@ -46,6 +57,12 @@ class CheckResult:
     """Time spent deciding, without reading the file, in seconds."""
     cause: str = ""
     """Why it is unknown, as a value of `splitbrain.verdict.Cause`, where that was recorded."""
+    offers: Sequence[Offer] = ()
+    """If its reason asks a question, the answers that it offers."""
+    advice: str = ""
+    """The sentence of an unknown result's reason that stays useful if another method can't decide either."""
+    is_overruled: bool = False
+    """Whether it is unknown because a second check disproved its violation."""
 
     def __bool__(self) -> bool:
         return truth_of(self.valid, "result.valid", self.reason)

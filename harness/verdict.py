@@ -12,8 +12,9 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
+from splitbrain.histories.errors import Caveat
 
-from .compat.verdicts import VERSION, old_coverage
+from .compat.verdicts import VERSION, old_caveats, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 
 if TYPE_CHECKING:
@@ -92,6 +93,23 @@ class Aside(str):
     """A remark that may explain an unknown verdict. With any other, only `--verbose` shows it."""
 
     __slots__ = ()
+
+
+class Alarm(str):
+    """A remark on what may be a bug although no check says so. A search repeats it in its own verdict."""
+
+    __slots__ = ()
+
+
+REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}
+"""For each of these, the JSON form has the indices of the remarks of that kind."""
+
+
+def remarks_of(document: Mapping[str, Any]) -> list[str]:
+    """Return the remarks of a verdict in its JSON form, each as an instance of its kind."""
+    places = document if "caveats" in document else {**document, "caveats": old_caveats(document)}
+    kinds = {place: kind for name, kind in REMARK_KINDS.items() for place in places.get(name, ())}
+    return [kinds.get(place, str)(text) for place, text in enumerate(document.get("remarks", ()))]
 
 
 class Cause(StrEnum):
@@ -251,13 +269,9 @@ class Verdict:
             "sensitivity",
             "coverage",
         )
-        asides = document.get("asides", ())
         return cls(
             **{name: document[name] for name in (*plain, "replay", "context", "trace") if name in document},
-            remarks=[
-                Aside(remark) if place in asides else remark
-                for place, remark in enumerate(document.get("remarks", ()))
-            ],
+            remarks=remarks_of(document),
             checks=checks,
             certificates={c["checker"]: c["certificate"] for c in document["checks"] if c.get("certificate")},
             gates=[Gate(**gate) for gate in document["gates"]],
@@ -266,7 +280,11 @@ class Verdict:
 
     def to_json(self) -> dict[str, Any]:
         """Return the verdict as `--json` prints it. Times are seconds."""
-        asides = [place for place, remark in enumerate(self.remarks) if isinstance(remark, Aside)]
+        places = {
+            name: [place for place, remark in enumerate(self.remarks) if isinstance(remark, kind)]
+            for name, kind in REMARK_KINDS.items()
+        }
+        offers = [vars(offer) for check in self.checks for offer in check.offers]
         subject = {"error": self.error, "file": self.file, "run": self.run, "trace": self.trace}
         return {
             "valid": self.valid,
@@ -297,7 +315,8 @@ class Verdict:
             "sensitivity": self.sensitivity,
             "coverage": {**self.coverage, **old_coverage(self.sensitivity)},
             "remarks": list(map(str, self.remarks)),
-            **({"asides": asides} if asides else {}),
+            **(places if self.remarks else {}),
+            **({"offers": offers} if offers else {}),
             "replay": self.replay,
             **({} if self.context is None else {"context": self.context}),
         }

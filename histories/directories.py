@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from .errors import HistoryError
+from .errors import Caveat, HistoryError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -49,7 +49,9 @@ def unread_beside(path: Path) -> list[str]:
     )
     count = sum((client / WATCHES).is_file() for client in clients)
     return (
-        [f"the events in {WATCHES} were not checked ({count} of the clients recorded some)"] if count else []
+        [Caveat(f"the events in {WATCHES} were not checked ({count} of the clients recorded some)")]
+        if count
+        else []
     )
 
 

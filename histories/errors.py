@@ -55,6 +55,12 @@ class Doubt(str):
     __slots__ = ()
 
 
+class Caveat(str):
+    """A remark on something that was not tested or not checked. A pass shows each of them."""
+
+    __slots__ = ()
+
+
 class OuterFields(str):  # noqa: SLOT000 - it has an attribute
     """A reader's remark on the fields that a file has beside its list of operations (`outer_fields.py`)."""
 
@@ -79,13 +85,19 @@ class Convention(str):
     __slots__ = ()
 
 
+class LimitingConvention(Convention, Caveat):
+    """A convention by which some operations prove less."""
+
+    __slots__ = ()
+
+
 class DoubtfulConvention(Convention, Doubt):
     """A convention that could hide a violation."""
 
     __slots__ = ()
 
 
-class DroppedResults(Convention):
+class DroppedResults(LimitingConvention):
     """A convention that leaves the results of a function unchecked."""
 
     function: str

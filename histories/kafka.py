@@ -16,7 +16,7 @@ from collections import defaultdict
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from .errors import HistoryError
+from .errors import Caveat, HistoryError
 from .history import OK, Draft, History, Lines
 from .parts import Part, made_of, part_of
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 OF_LOGS = frozenset({"send", "poll", "txn"})
 OF_CONSUMERS = frozenset({"assign", "subscribe", "crash", "debug-topic-partitions"})
-REMARK = (
+REMARK = Caveat(
     "each log was checked separately, and a poll that skips offsets together with the entry polled before "
     "it; not checked: offsets that subscribers skip, and entries after the last poll"
 )

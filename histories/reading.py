@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 from .builder import HistoryBuilder, show
 from .conventions import TRANSACTION
 from .directories import files_of, unread_beside
-from .errors import Convention, HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
+from .errors import Caveat, Convention, HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
 from .gc_pause import collection_paused
 from .history import INFO, NO_TIME, WITHOUT_CLOCK, History
 from .kafka import is_kafka
@@ -162,7 +162,7 @@ class _Gathered:
                     except TornHistoryError as torn:
                         if not tolerate_torn:
                             raise
-                        self.notes.append(f"torn last line dropped (line {torn.line})")
+                        self.notes.append(Caveat(f"torn last line dropped (line {torn.line})"))
                     self.notes.extend(source.notes)
 
     def read(self, source: Source) -> None:

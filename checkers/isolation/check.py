@@ -100,14 +100,16 @@ def check_isolation(
     except BudgetExceeded as exceeded:
         reason = f"The history was not decided: {exceeded} was reached."
         known = "" if inference is None else _what_is_excluded(inference, consistency, budget)
-        verdict = CheckResult(consistency, "unknown", METHOD, reason + known)
+        verdict = CheckResult(consistency, "unknown", METHOD, reason + known, advice=known.strip())
     is_real: Valid = False
     if verdict.violations and inference is not None:
         from .second_opinion import opinion
 
         is_real = opinion(inference, model, consistency, assume, verdict.violations[0], budget)
         # One of the two is wrong, and only a search could say which.
-        verdict = verdict if is_real else CheckResult(consistency, "unknown", METHOD, OVERRULED)
+        verdict = (
+            verdict if is_real else CheckResult(consistency, "unknown", METHOD, OVERRULED, is_overruled=True)
+        )
     if is_real and inference is not None:
         holds: str | None = ""
         with suppress(BudgetExceeded), checking(watch.look):
@@ -158,7 +160,7 @@ def _decide(inference: Inference, consistency: str, model: str, most_reordered: 
     violations = [
         violation_of_flaw(flaw, inference) for flaw in inference.flaws() if flaw.anomaly in forbidden
     ]
-    undecided = inference.undecided
+    undecided, advice = inference.undecided, ""
     try:
         if consistency in WEAK and not undecided:
             violations += _weak_violations(inference, consistency)
@@ -173,11 +175,11 @@ def _decide(inference: Inference, consistency: str, model: str, most_reordered: 
         if not violations:  # otherwise only further anomalies are missing
             raise
     except SolverMissingError:
-        undecided = SOLVER_MISSING
+        undecided = advice = SOLVER_MISSING
     if violations:
         return CheckResult(consistency, False, METHOD, violations[0].summary, tuple(violations))
     if undecided:
-        return CheckResult(consistency, "unknown", METHOD, undecided)
+        return CheckResult(consistency, "unknown", METHOD, undecided, advice=advice)
     reason = f"The history satisfies {consistency}: no anomaly that it forbids was found."
     return CheckResult(consistency, True, METHOD, reason)
 

@@ -16,20 +16,23 @@ from .interpretations.fields import asking, name_unread, open_questions
 from .pipeline import check_source
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.checkers.result import Offer
     from splitbrain.histories import History
 
     from .options import CheckOptions
 
 
-def question_before_converting(history: History, options: CheckOptions) -> str | None:
-    """Return what `check` would ask about the reading of a file, if anything."""
+def question_before_converting(history: History, options: CheckOptions) -> tuple[str, Sequence[Offer]] | None:
+    """Return what `check` would ask about the reading of a file, if anything, and what it offers."""
     questions = open_questions(history, options)
     if required := [each for each in questions if each.is_required]:
         return asking(history, required)
     if questions or any(isinstance(each, Doubt) for each in history.notes):
         with suppress(UsageError):  # no built-in model fits, so no verdict can depend on the answers
             verdict = check_source(history, options)
-            return verdict.reason if verdict.valid == "unknown" else None
+            return (verdict.reason, verdict.checks[0].offers) if verdict.valid == "unknown" else None
     return None
 
 

@@ -17,6 +17,7 @@ from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
+from splitbrain.histories.errors import Caveat
 from splitbrain.histories.history import FAIL, INFO, OK
 
 from .interpretations.engine import withdrawn
@@ -80,7 +81,7 @@ def unjudged_results(history: History, model: Model) -> dict[str, str]:
             own = compress(zip(history.values, history.results, strict=True), map(number.__eq__, history.f))
             said = next((result for value, result in own if result not in (None, value)), None)
             if said is not None:
-                remarks[name] = f"The results of {name}, such as {show(said)}, were not checked."
+                remarks[name] = Caveat(f"The results of {name}, such as {show(said)}, were not checked.")
     return remarks
 
 
@@ -105,7 +106,7 @@ def _reads_of_the_past(history: History) -> str:
         actions = [*asked.get("success", ()), *asked.get("failure", ()), {operation.f: asked}]
         count += any(action.get("range", {}).get("revision", 0) not in (0, now) for action in actions)
     reads = "1 read" if count == 1 else f"{count:,} reads"
-    return f"What {reads} found at an older revision was not checked." if count else ""
+    return Caveat(f"What {reads} found at an older revision was not checked.") if count else ""
 
 
 def _is_jepsens_counter(history: History, model: Model) -> bool:

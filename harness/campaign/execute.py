@@ -28,7 +28,6 @@ from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
-from .plan import CampaignPlan, Test
 from .plan_reader import read_plan
 from .real import Searches
 from .record import CampaignRecord, has_ended, last_campaign_of, path_from_store, read_record, write_record
@@ -42,6 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from ..store.run_journals import RunResult
+    from .plan import CampaignPlan, Test
 
 MAX_RUNS_KEPT_PER_FINDING = 100
 """Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""

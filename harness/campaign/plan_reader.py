@@ -9,7 +9,6 @@ import os
 import re
 from typing import TYPE_CHECKING, Any
 
-from msgspec import Struct
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
@@ -33,6 +32,8 @@ from .toml_places import locate
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
+
+    from msgspec import Struct
 
 WORDS = [each.encode_name for each in fields(Entry)]
 OPTION = re.compile(r"--([a-z][a-z-]+)")

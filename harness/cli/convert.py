@@ -43,7 +43,12 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     except HistoryError as error:
         raise UsageError(str(error)) from error
     if question := question_before_converting(history, asked):
-        verdict = {"valid": "unknown", "reason": f"{out} was not written. {question}"}
+        text, offers = question
+        verdict = {
+            "valid": "unknown",
+            "reason": f"{out} was not written. {text}",
+            "offers": map(vars, offers),
+        }
         click.echo("\n".join(headline(verdict, terminal_width())))
         return UNKNOWN
     with writing(out), out.open("w", encoding="utf-8") as target:

@@ -83,3 +83,11 @@ def was_adapters_mistake(error: object) -> bool:
 def old_causes(reason: str) -> tuple[str, ...]:
     """Return the causes of an unknown run in an old journal, as far as a search has to tell them apart."""
     return ("tested-too-little",) if re.search(_OUTSIDE_THE_SYSTEM, reason) else ("did-not-serve",)
+
+
+def old_caveats(verdict: Mapping[str, Any]) -> list[int]:
+    """Return the indices of the remarks that limit a pass. Up to 0.9.0, only their words told that."""
+    words = "[Nn]ot (tested|checked)"
+    if "file" in verdict:
+        words += "|^This pass rests on|^line |skipped|dropped|timeout"
+    return [place for place, text in enumerate(verdict.get("remarks", ())) if re.search(words, str(text))]

@@ -16,7 +16,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import freeze
+from splitbrain.histories.errors import Caveat
 from splitbrain.systems.system import Leader
+
+from ..verdict import Alarm
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -71,17 +74,14 @@ def remarks_on_elections(
     terms = _terms(system, members, notes)
     if system.one_leader_per_term:
         return (
-            [] if terms else ["Not tested: whether a term had two leaders, because no leader named its term."]
+            []
+            if terms
+            else [Caveat("Not tested: whether a term had two leaders, because no leader named its term.")]
         )
     # Before 0.9.0, a leader that named no term was recorded with the term 1.
     if all(term.number == 1 for term in terms) or (shared := _first_with_two_leaders(terms)) is None:
         return []
-    return [f"{shared.sentence} {ADVICE}"]
-
-
-def two_leaders_in(remarks: Sequence[str]) -> str:
-    """Return the remark of a verdict that names two leaders of one term, or ""."""
-    return next((remark for remark in remarks if remark.endswith(ADVICE)), "")
+    return [Alarm(f"{shared.sentence} {ADVICE}")]
 
 
 def _terms(

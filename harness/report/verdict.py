@@ -12,14 +12,15 @@ With `verbose` every kind of violation, the methods, the sensitivity and the mea
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.result import Offer
 from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
 
-from ..verdict import KINDS, kind_in_words
+from ..verdict import KINDS, Aside, kind_in_words, remarks_of
 from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
 
 if TYPE_CHECKING:
@@ -38,17 +39,10 @@ EVIDENCE = {
     "operations": "the clients' operations",
 }
 """The methods that are named after what they look at. The others are algorithms."""
-FIRST_ANSWER = re.compile(r" If that is so, use --|(?<=options that apply\.) If ")
-ANSWER = re.compile(
-    r" (?P<condition>If .*?|Otherwise), use (?P<options>--.*?)\.(?= If | Otherwise,| As it was|$)"
-)
-"""The answers to a question about a log, as `analysis/interpretations/fields.py` words them."""
 MAX_LINES = 30
 """The witness is shortened so that a verdict fits into this many lines."""
 MAX_OTHER_KINDS = 2
 MAX_REMARKS = 3
-UNTESTED = re.compile("[Nn]ot (tested|checked)")
-LIMITS_A_FILES_PASS = re.compile(rf"{UNTESTED.pattern}|^This pass rests on|^line |skipped|dropped|timeout")
 MAX_LISTED_VIOLATIONS = 20
 LOW_SENSITIVITY_SHARE = 0.5
 """A smaller share of caught bugs limits a valid verdict."""
@@ -164,9 +158,8 @@ def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = No
     missed = any(not each["held"] for each in verdict.get("requirements", ()))
     word = "MISSED" if missed and verdict["valid"] is True else WORDS.get(verdict.get("valid", ""), "UNKNOWN")
     reason = _crash_and_more(verdict) + str(verdict.get("reason", ""))
-    first = FIRST_ANSWER.search(reason) if word == "UNKNOWN" else None
-    end = len(reason) if first is None else first.start()
-    lines = [*wrap(reason[:end], width, f"{word}  ", GAP), *_answers(reason[end:], width)]
+    offers = [Offer(**offer) for offer in verdict.get("offers", ())]
+    lines = list(_with_offers(reason, offers, width, f"{word}  "))
     return coloured(lines, word, colour=colour)
 
 
@@ -180,13 +173,16 @@ def _crash_and_more(verdict: Mapping[str, Any]) -> str:
     return f"{title_of_run(verdict['violations'])}. " if kinds - {"CRASH", *OUTAGES} else ""
 
 
-def _answers(text: str, width: int) -> Iterator[str]:
-    """Give the options of each answer a line of their own, unwrapped, so that they can be pasted."""
-    while answer := ANSWER.match(text):
-        yield from wrap(f"{answer['condition']}, use", width, GAP)
-        yield f"{GAP * 3}{printable(answer['options'])}"
-        text = text[answer.end() :]
-    yield from wrap(text.strip(), width, GAP) if text else ()
+def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> Iterator[str]:
+    """Wrap a reason. The options that it offers get lines of their own, so that they can be pasted."""
+    for offer in offers:
+        before, found, after = text.partition(f" {offer}")
+        if found:
+            yield from wrap(before.strip(), width, first, GAP) if before else ()
+            yield from wrap(f"{offer.condition}, use", width, GAP)
+            yield f"{GAP * 3}{printable(offer.options)}"
+            text, first = after, GAP
+    yield from wrap(text.strip(), width, first, GAP) if text or first != GAP else ()
 
 
 def coloured(lines: Sequence[str], word: str, *, colour: bool | None = None) -> list[str]:
@@ -339,20 +335,14 @@ def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterat
     A pass never hides what it has not tested. Of a file's remarks the last rank highest: those of the
     check follow those on how the file was read.
     """
-    asides = () if verbose or verdict.get("valid") == "unknown" else verdict.get("asides", ())
-    counts = Counter(
-        str(text) for place, text in enumerate(verdict.get("remarks", ())) if place not in asides
-    )
-    shown = list(counts)
+    has_asides = verbose or verdict.get("valid") == "unknown"
+    counts = Counter(remark for remark in remarks_of(verdict) if has_asides or not isinstance(remark, Aside))
+    caveats = [remark for remark in counts if verdict.get("valid") is True and isinstance(remark, Caveat)]
+    shown, others = list(counts), [remark for remark in counts if remark not in caveats]
     if "run" in verdict and not verbose:
-        untested = [text for text in counts if verdict.get("valid") is True and UNTESTED.search(text)]
-        shown = [text for text in counts if text not in untested][:MAX_REMARKS] + untested
+        shown = [*others[:MAX_REMARKS], *caveats]
     elif "file" in verdict and not verbose:
-        limits = [
-            text for text in counts if verdict.get("valid") is True and LIMITS_A_FILES_PASS.search(text)
-        ]
-        highest = [text for text in counts if text not in limits][-MAX_REMARKS:]
-        shown = [text for text in counts if text in limits or text in highest]
+        shown = [remark for remark in counts if remark not in others[:-MAX_REMARKS]]
     for text in shown:
         yield from wrap(text + f" ({counts[text]:,} times)" * (counts[text] > 1), width, "remark: ", GAP)
     if hidden := len(counts) - len(shown):

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
 
 from ..judging.context import context_of
 from ..judging.rules.attempts import READS
@@ -72,7 +73,7 @@ def _stale_call(evidence: Mapping[str, Any]) -> int | None:
 
 def remarks_on_what_is_left(outcome: Outcome) -> Iterator[str]:
     """Say what the inspection before the run found, and what the run could not undo."""
-    yield from outcome.inspection
+    yield from map(Caveat, outcome.inspection)
     if outcome.left_behind:
         yield " ".join(outcome.left_behind)
 

@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..builder import FINAL_MARKS, NEMESIS, show
-from ..errors import HOW_TO_CONVERT, Convention, Doubt
+from ..errors import HOW_TO_CONVERT, Caveat, Doubt, LimitingConvention
 from ..history import LAST
 from ..readers.clients import Clients
 from ..readers.rows import Row
@@ -132,7 +132,9 @@ class Translation:
                 if total == 1
                 else f"{total:,} operations were taken for timeouts"
             )
-            self.remarks.append(Convention(f"{counted}, which may or may not have happened: {reasons}"))
+            self.remarks.append(
+                LimitingConvention(f"{counted}, which may or may not have happened: {reasons}")
+            )
 
     def _rows(self) -> list[Row]:
         table, reading = self._table, self._reading
@@ -227,11 +229,13 @@ class Translation:
                 if not self._is_log:
                     raise record.error(f"the entry has no {lacking}, unlike the others. {HOW_TO_CONVERT}")
                 return Doubt(
-                    f"line {record.line} looks like an operation, but was skipped: it has no {lacking}"
+                    Caveat(
+                        f"line {record.line} looks like an operation, but was skipped: it has no {lacking}"
+                    )
                 )
         if len(skipped) == 1:
-            return f"line {skipped[0][0].line} was skipped because it is not an operation"
-        return f"{len(skipped):,} objects in the log were skipped because they are not operations"
+            return Caveat(f"line {skipped[0][0].line} was skipped because it is not an operation")
+        return Caveat(f"{len(skipped):,} objects in the log were skipped because they are not operations")
 
     def _events(self, rows: list[Row]) -> Iterator[Entry]:
         table, reading = self._table, self._reading

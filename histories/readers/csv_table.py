@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from splitbrain.limits import LINE
 
 from ..dialects.vocabulary import means_something
-from ..errors import HistoryError
+from ..errors import Caveat, HistoryError
 from .cells import Cells
 from .source import Entry, Source
 from .spellings import Spelled
@@ -107,7 +107,7 @@ def read_csv(source: Source) -> Iterator[Entry]:
         csv.field_size_limit(usual_limit)
     source.notes += filter(None, [reader.remark])
     if skipped:
-        source.notes.append(f"{skipped:,} lines were skipped because they are not table rows")
+        source.notes.append(Caveat(f"{skipped:,} lines were skipped because they are not table rows"))
 
 
 def _names(cells: list[str], source: str, line: int) -> list[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..errors import HistoryError
+from ..errors import Caveat, HistoryError
 from ..history import LAST
 from .source import Entry
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 PARTS = {"put-operation": "put", "delete-operation": "delete", "range-operation": "range"}
 WITHOUT_EFFECT = frozenset({"leaseGrant", "defragment", "compact"})
 """Requests that change no key."""
-SKIPPED = "lease grants, compactions and defragmentations were skipped, because they change no key"
+SKIPPED = Caveat("lease grants, compactions and defragmentations were skipped, because they change no key")
 
 
 def is_etcd(entry: Mapping[str, Any]) -> bool:

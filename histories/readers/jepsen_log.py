@@ -15,7 +15,7 @@ import re
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from ..errors import HistoryError, TornHistoryError
+from ..errors import Caveat, HistoryError, TornHistoryError
 from .edn import parse_forms
 from .edn_values import MapKeys
 from .json_lines import Batch
@@ -60,7 +60,9 @@ def read_jepsen_log(source: Source) -> Iterator[Batch]:
                 skipped += 1
         yield batch
     if skipped:
-        source.notes.append(f"{skipped} lines of the log were skipped because they are not operations")
+        source.notes.append(
+            Caveat(f"{skipped} lines of the log were skipped because they are not operations")
+        )
 
 
 def parse_line(line: bytes, keys: MapKeys | None = None) -> dict[str, Any] | None:

@@ -12,7 +12,7 @@ import re
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from ..errors import Doubt, HistoryError, NoHistoryError, OuterFields
+from ..errors import Caveat, Doubt, HistoryError, NoHistoryError, OuterFields
 from .json_array import Window, read_element, read_elements
 from .json_lines import MAX_ENTRY_DEPTH, depth
 
@@ -67,7 +67,7 @@ def read_json_object(source: Source) -> Iterator[Entry]:
     if known is None:
         raise NoHistoryError(source.name, 1, "the file holds an object without a list of operations in it")
     if skipped:
-        source.notes.append(f"{skipped:,} objects in lists of another form were skipped")
+        source.notes.append(Caveat(f"{skipped:,} objects in lists of another form were skipped"))
     _note_outer_fields(source, "".join(outline) + window.text[window.start :])
 
 

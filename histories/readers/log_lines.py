@@ -20,7 +20,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from ..dialects.vocabulary import END, START, TIME, means_something
-from ..errors import HistoryError, NoHistoryError, TornHistoryError
+from ..errors import Caveat, HistoryError, NoHistoryError, TornHistoryError
 from .cells import FLAGS
 from .json_lines import parse_object
 from .source import Entry, Source
@@ -96,7 +96,9 @@ def _entries(source: Source) -> Iterator[tuple[Entry, bytes]]:
         raise NoHistoryError(source.name, 1, "no line of the log holds an object or pairs such as op=read")
     if skipped:
         source.notes.append(
-            f"skipped {skipped} of the log's lines, for lack of a JSON object or of pairs such as op=read"
+            Caveat(
+                f"skipped {skipped} of the log's lines, for lack of a JSON object or of pairs such as op=read"
+            )
         )
 
 

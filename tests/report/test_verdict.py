@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from splitbrain.histories.errors import Caveat
 from splitbrain.report.many import render_total
 from splitbrain.report.text import number, printable
 from splitbrain.report.verdict import render_verdict
@@ -263,3 +264,9 @@ def test_a_file_shows_its_last_three_remarks_and_a_pass_all_that_it_left_out(val
     lines = render_verdict(verdict).splitlines()
     assert [line.partition("remark: ")[2] for line in lines if "remark: " in line] == [*limits, *"CDE"]
     assert render_verdict(verdict, verbose=True).count("remark: ") == 6
+
+
+def test_the_kind_of_a_remark_decides_whether_a_pass_shows_it_and_not_its_words():
+    remarks = ["a", "b", "c", "Not tested: this is only a remark.", Caveat("Worded in any way.")]
+    text = render_verdict(Verdict(valid=True, reason="Fine.", run="r", remarks=remarks).to_json())
+    assert ("Worded in any way." in text, "only a remark" in text) == (True, False)

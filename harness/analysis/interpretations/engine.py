@@ -19,7 +19,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.result import CheckResult
+from splitbrain.checkers.result import CheckResult, Offer
 from splitbrain.histories.history import OK
 
 from ...errors import UsageError
@@ -58,6 +58,8 @@ class Alternative(NamedTuple):
     """Whether the verdict stands in any case, so that the reason is a remark."""
     combines_with: Source | None = None
     """The alternatives to a violation that survives this one."""
+    offers: Sequence[Offer] = ()
+    """The options that its reason offers."""
 
 
 def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tuple[CheckResult, list[str]]:
@@ -79,7 +81,7 @@ def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tup
                     if second_result is not None and alternative.quotes_result
                     else ""
                 )
-                return withdrawn(first, alternative.reason + quoted), []
+                return withdrawn(first, alternative.reason + quoted, alternative.offers), []
             if first.valid is False:  # a pass goes on to the next alternative, which then names its option
                 case.budget.check()
     except BudgetExceeded:
@@ -89,9 +91,9 @@ def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tup
     return survivors.result, [*filter(None, [survivors.remark]), *remarks]
 
 
-def withdrawn(result: CheckResult, reason: str) -> CheckResult:
+def withdrawn(result: CheckResult, reason: str, offers: Sequence[Offer] = ()) -> CheckResult:
     """Return an unknown result in place of a decided one, without its proof."""
-    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None)
+    return replace(result, valid="unknown", reason=reason, violations=(), certificate=None, offers=offers)
 
 
 def _reverses(first: CheckResult, second: CheckResult, alternative: Alternative) -> bool:

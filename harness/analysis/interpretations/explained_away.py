@@ -15,6 +15,7 @@ from splitbrain.checkers.budget import BudgetExceeded
 from splitbrain.histories import HistoryError
 from splitbrain.histories.dialects.quoting import quoted_in_any_format
 from splitbrain.histories.dialects.reading import ANY, MEANINGS, Choice
+from splitbrain.histories.errors import Caveat
 
 from ...errors import UsageError
 from ..deciding import decide
@@ -102,6 +103,6 @@ def _remarks(dropped: Sequence[_Option], invalid: CheckResult, history: History)
     lines = quoted_in_any_format(history, [each["position"] for each in operations])
     flags = " ".join(each.flags for each in dropped)
     return [
-        f"This pass rests on {flags}, which explains a violation away: {invalid.reason}",
+        Caveat(f"This pass rests on {flags}, which explains a violation away: {invalid.reason}"),
         *(f"line {line}" for line in lines[-MAX_QUOTED:]),
     ]

@@ -8,15 +8,17 @@ verdict names every open field at once.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
+from splitbrain.checkers.result import Offer
 from splitbrain.checkers.values import listed, show_name
 from splitbrain.histories import HistoryError, outer_fields
 from splitbrain.histories.dialects.reading import ANY, Choice
 from splitbrain.histories.dialects.reading import Alternative as Answer
-from splitbrain.histories.errors import CONVERSION_GUIDE, DroppedResults
+from splitbrain.histories.errors import CONVERSION_GUIDE, Caveat, DroppedResults
 from splitbrain.histories.history import OK
 
 from ...errors import UsageError
@@ -40,6 +42,20 @@ Prepare: TypeAlias = "Callable[[History, CheckOptions, Budget], HistoryToDecide]
 MAX_NAMED = 12
 
 
+@dataclass(frozen=True)
+class _Advice:
+    """The sentences that say how to answer some questions."""
+
+    sentences: Sequence[str | Offer]
+
+    def __str__(self) -> str:
+        return " ".join(map(str, self.sentences))
+
+    @property
+    def offers(self) -> list[Offer]:
+        return [sentence for sentence in self.sentences if isinstance(sentence, Offer)]
+
+
 def try_other_readings(
     result: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
 ) -> tuple[CheckResult, list[str]]:
@@ -50,11 +66,12 @@ def try_other_readings(
     log, remarks = case.history.log, name_unread(case.history)
     questions = open_questions(case.history, stated, _unchecked_functions(case) if log else ())
     if any(each.is_required for each in questions):
-        return withdrawn(result, _unexplained(result, case.history, questions)), []
+        return _unexplained(result, case.history, questions), []
     if log is None or not questions:
         return result, remarks
     if result.valid == "unknown":
-        return replace(result, reason=f"{result.reason} {_advice(questions, ())}"), remarks
+        advice = _advice(questions, ())
+        return replace(result, reason=f"{result.reason} {advice}", offers=advice.offers), remarks
     result, new_remarks = reconsider(result, case, partial(_other_readings, log, stated, prepare))
     return result, remarks + new_remarks
 
@@ -75,23 +92,25 @@ def _unchecked_functions(case: HistoryToDecide) -> list[str]:
     return [] if case.options.states_model else list(unjudged_results(case.history, case.model))
 
 
-def _unexplained(result: CheckResult, history: History, questions: Sequence[Question]) -> str:
-    """Return the reason of a verdict that is withheld because of fields or words without a meaning."""
+def _unexplained(result: CheckResult, history: History, questions: Sequence[Question]) -> CheckResult:
+    """Return a verdict that is withheld because of fields or words without a meaning."""
     required = [each for each in questions if each.is_required]
     others = [each for each in questions if not each.is_required and result.valid is not False]
     what, advice = _not_understood(history, required), _advice([*required, *others], ())
     if result.valid is True:
-        return f"The history would be VALID, but {what}, and may show a violation. {advice}"
+        reason = f"The history would be VALID, but {what}, and may show a violation. {advice}"
+        return withdrawn(result, reason, advice.offers)
     if result.valid is False:
         lead = f"The history would be INVALID, but {what}, and may explain the violation."
     else:
         lead = f"The history has no verdict yet, and {what}."
-    return f"{lead} {advice} As it was read: {result.reason}"
+    return withdrawn(result, f"{lead} {advice} As it was read: {result.reason}", advice.offers)
 
 
-def asking(history: History, required: Sequence[Question]) -> str:
-    """Return the required questions as they are asked without a verdict."""
-    return f"In {history.source}, {_not_understood(history, required)}. {_advice(required, ())}"
+def asking(history: History, required: Sequence[Question]) -> tuple[str, Sequence[Offer]]:
+    """Return the required questions as they are asked without a verdict, and the answers that they offer."""
+    advice = _advice(required, ())
+    return f"In {history.source}, {_not_understood(history, required)}. {advice}", advice.offers
 
 
 def _not_understood(history: History, required: Sequence[Question]) -> str:
@@ -120,11 +139,13 @@ def _other_readings(
             continue
         if OK in reread.history.status:
             words = listed([each.words for each in answers])
+            advice = _advice([*log.questions, *alternative_log.questions], answers)
             yield Alternative(
-                _question(first, answers, [*log.questions, *alternative_log.questions]),
+                _question(first, words, advice),
                 [reread],
                 f"{words} ({choice.flags})" if choice.fields and first.valid is False else "",
                 combines_with=of_the_table,
+                offers=advice.offers,
             )
 
 
@@ -156,15 +177,14 @@ def _subject(answer: Answer) -> object:
     return answer.choice.fields, *(spelling for spelling, _ in answer.choice.words)
 
 
-def _question(result: CheckResult, reversing: Sequence[Answer], questions: Sequence[Question]) -> str:
-    """Return the reason of a withheld verdict. `reversing` are the answers that would change it."""
-    words, advice = listed([each.words for each in reversing]), _advice(questions, reversing)
+def _question(result: CheckResult, words: str, advice: _Advice) -> str:
+    """Return the reason of a withheld verdict. `words` name the answers that would change it."""
     if result.valid is True:
         return f"The history shows no violation, but it may have one if {words}. {advice}"
     return f"The history has a violation, unless {words}. {advice} As it was read: {result.reason}"
 
 
-def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
+def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advice:
     """Offer every answer to each question.
 
     An answer's options say nothing of another field. Otherwise a user who knows one field would confirm our
@@ -182,28 +202,28 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> str:
     if len(offered) == len(reversing) == 1 and len(words_asked) <= 1:  # the answers exclude each other
         [(assumed, answers)], named = offered.items(), reversing[0].choice
         others = {choice: f"instead {words}" for choice, words in answers.items() if choice != named}
-        return _answers({named: "that is so", **others}, assumed)
+        return _Advice(_answers({named: "that is so", **others}, assumed))
     by_assumption = {each.assumed: each for each in questions}
     each_question = [
         _answers(answers, assumed) if answers else _without_answers(by_assumption[assumed])
         for assumed, answers in offered.items()
     ]
-    return " ".join(["Give all the options that apply.", *each_question])
+    return _Advice(["Give all the options that apply.", *chain(*each_question)])
 
 
-def _without_answers(question: Question) -> str:
+def _without_answers(question: Question) -> Sequence[str | Offer]:
     name, flags = show_name(question.subject or question.path), question.assumed.flags
     if question.alternatives:  # they were offered for another question
-        return f"Otherwise, use {flags}."
+        return [Offer("Otherwise", flags)]
     if question.advice:
-        return f"{question.advice} After that, or if not, use {flags}."
+        return [question.advice, Offer("After that, or if not", flags)]
     convert = f"convert the log, since no option reads it ({CONVERSION_GUIDE})"
-    return f"If {name} bears on the verdict, {convert}. If not, use {flags}."
+    return [f"If {name} bears on the verdict, {convert}.", Offer("If not", flags)]
 
 
-def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> str:
-    sentences = [f"If {condition}, use {choice.flags}." for choice, condition in conditions.items()]
-    return " ".join([*sentences, f"{'Otherwise' if sentences[1:] else 'If not'}, use {assumed.flags}."])
+def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> Sequence[str | Offer]:
+    offers = [Offer(f"If {condition}", choice.flags) for choice, condition in conditions.items()]
+    return [*offers, Offer("Otherwise" if offers[1:] else "If not", assumed.flags)]
 
 
 def name_unread(history: History, fate: str = "were not checked") -> list[str]:
@@ -219,4 +239,4 @@ def name_unread(history: History, fate: str = "were not checked") -> list[str]:
     names = list(map(show_name, dict.fromkeys(names)))
     if len(names) > MAX_NAMED:
         names[MAX_NAMED:] = [f"{len(names) - MAX_NAMED:,} more"]
-    return [f"These fields {fate}: {listed(names)}."] if names else []
+    return [Caveat(f"These fields {fate}: {listed(names)}.")] if names else []

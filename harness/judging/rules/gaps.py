@@ -17,6 +17,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
 from splitbrain.systems.contract import SECOND
 
 from ...verdict import BY_CHANCE, Aside, Gate
@@ -76,7 +77,7 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
     ]
     if others := len(clauses[GAPS_SHOWN:]):
         clauses[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
-    remark = (
+    remark = Caveat(
         f"Some kinds of operation were not tested under every fault: {'; '.join(clauses)}. To test them, "
         "raise "
         "--rate and --concurrency."

@@ -6,6 +6,7 @@ from bisect import bisect_right
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
 
 from ...agent.disk.crash_points import WITHOUT_DATA
 from .facts import LOAD, once_for_facts
@@ -58,9 +59,11 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     if not facts.nodes:
         return
     if facts.is_safety_only:
-        yield "Not tested: whether the system stays available. This fault plan looks only for wrong answers."
+        yield Caveat(
+            "Not tested: whether the system stays available. This fault plan looks only for wrong answers."
+        )
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
-        yield (
+        yield Caveat(
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "
             "root, outside containers."
         )
@@ -70,9 +73,11 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
         return
     tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}
     if unasked := [node for node, track in tracks.items() if not track.invoked_during(*facts.after_faults)]:
-        yield f"Not tested: no client asked {listed(unasked)} for anything at the end of the run."
+        yield Caveat(f"Not tested: no client asked {listed(unasked)} for anything at the end of the run.")
     if standbys := [node for node, track in tracks.items() if track and not track.last_served()]:
-        yield f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
+        yield Caveat(
+            f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
+        )
 
 
 def only_killed(faults: Iterable[FaultRecord]) -> str:

@@ -10,8 +10,8 @@ from msgspec import structs
 
 from ...conclusion.tally import Tally, Undecided
 from ...findings.fingerprint import fingerprints
-from ...judging.elections import two_leaders_in
 from ...support.internal_errors import OptionalSteps
+from ...verdict import Alarm, remarks_of
 from .coverage import leader_changes
 from .points import Points
 
@@ -45,8 +45,8 @@ class CaseRun:
     hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
     not_tested: Mapping[str, Any] = field(default_factory=dict)
     """Both as in the `coverage` of its verdict."""
-    two_leaders: str = ""
-    """Its remark on two leaders in one term, if it has one."""
+    alarm: str = ""
+    """Its first remark on what may be a bug, such as two leaders in one term."""
 
     @property
     def findings(self) -> list[Fingerprint]:
@@ -74,7 +74,7 @@ class CaseRun:
             finding=next(iter(findings), None),
             other_findings=findings[1:],
             leader_changes=leader_changes(verdict),
-            two_leaders=two_leaders_in(verdict.get("remarks", ())),
+            alarm=next((remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)), ""),
             hit=coverage.get("hit", {}),
             not_tested=coverage.get("not_tested", {}),
             occurrences=occurrences,

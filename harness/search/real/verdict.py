@@ -68,7 +68,7 @@ def verdict_of(
             for name in sorted(progress.findings, key=is_known)
         ],
         "suspicions": [_suspicion(each, progress) for each in progress.tally.suspicions.values()],
-        "remarks": [*_two_leaders(progress), *filter(None, [progress.stuck]), *progress.optional.remarks],
+        "remarks": [*_first_alarm(progress), *filter(None, [progress.stuck]), *progress.optional.remarks],
         "undecided": {
             "runs": len(undecided),
             "seeds": [
@@ -115,10 +115,10 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
     )
 
 
-def _two_leaders(progress: Progress) -> list[str]:
-    """Repeat the remark of the first run that had two leaders in a term, since such a run may have passed."""
-    runs = [case_run for case_run in progress.case_runs if case_run.two_leaders]
-    return [f"In the run with seed {run.case.seed}, {run.two_leaders}" for run in runs[:1]]
+def _first_alarm(progress: Progress) -> list[str]:
+    """Repeat the alarm of the first run that had one, since such a run may have passed."""
+    runs = [case_run for case_run in progress.case_runs if case_run.alarm]
+    return [f"In the run with seed {run.case.seed}, {run.alarm}" for run in runs[:1]]
 
 
 def _if_short(progress: Progress) -> str:

@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from splitbrain.errors import UsageError
-from splitbrain.judging.elections import ADVICE, two_leaders_in
+from splitbrain.findings.known import NO_MARKS
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
@@ -18,6 +18,7 @@ from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
 from splitbrain.support.log_lines import kind_of
+from splitbrain.verdict import Alarm, Verdict
 from tests.servers.test_runs import splitbrain, variant
 
 TOY = Path(__file__).parents[2] / "servers/toy.py"
@@ -210,9 +211,10 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
 def test_a_search_repeats_the_remark_of_a_run_with_two_leaders():
     space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill",)))
     (case,) = cases(space, 1)
-    remark = two_leaders_in(["Something else.", f"n1 and n2 were both leader in term 7. {ADVICE}"])
+    remarks = ["Something else.", Alarm("n1 and n2 were both leader in term 7.")]
+    verdict = Verdict(valid=True, reason="", remarks=remarks).to_json()
     result = RunResult(system="toy", started="", seed=case.seed, verdict="valid")
-    run = CaseRun(case, case.plan(space), result, 1.0, two_leaders=remark)
+    run = CaseRun(case, case.plan(space), result, 1.0).with_verdict(verdict, 2.0, NO_MARKS)
     assert "both leader in term 7" in verdict_of(space, Progress([run]), 0)["remarks"][0]
 
 
