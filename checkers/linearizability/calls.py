@@ -197,7 +197,7 @@ def normalise(
     further = [picked(history.process, operations)] if model.by_process else []
     further += [picked(history.key, operations)] if named else []
     kind_of, firsts = number_rows(shapes, values, results, *further)
-    shapes, values, results = (picked(each, firsts) for each in (shapes, values, results))
+    shapes, values, results = (picked(column, firsts) for column in (shapes, values, results))
     loose, is_large = nil_reads == "any", len(operations) >= COLUMNS_MIN_CALLS
     kept = (
         _Numbered(Fields(shapes, values, results), history.functions, numbering)
@@ -241,7 +241,7 @@ def normalise(
     rows = _Rows(kind_of, filled(size, 0), filled(size, 0), operations, zeros(size), zeros(size))
     count, completed = _fill_rows(history.invoke, history.complete, key, shapes, observers, parts, rows)
     if count < size:
-        rows = _Rows._make(shorter(each, count) for each in rows)
+        rows = _Rows._make(shorter(column, count) for column in rows)
     in_columns = (kept is not None or is_large) and kinds.calls is described
     return Normalised(
         kinds, _by_key(rows, history.keys if keyed else (None,), in_columns=in_columns), completed
@@ -301,7 +301,7 @@ class _Described(Sequence[Call]):
     def __getitem__(self, kind: slice) -> list[Call]: ...
     def __getitem__(self, kind: int | slice) -> Call | list[Call]:
         if isinstance(kind, slice):
-            return [self[each] for each in range(len(self))[kind]]
+            return [self[number] for number in range(len(self))[kind]]
         history, index, shape = self.history, self.operations[kind], self.shapes[kind]
         known = shape & KNOWN != 0
         call = Call(
@@ -370,17 +370,18 @@ class _Rows(NamedTuple):
 
 def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Calls, ...]:
     """Group the calls by key and part."""
-    told = _as_array if in_columns else plain
+    convert = _as_array if in_columns else plain
+    of_calls = rows.kinds, rows.invokes, rows.returns, rows.indices
     if rows.keys and not largest(rows.keys, 0) and not largest(rows.parts, 0):
-        return (Calls(keys[0], *map(told, rows[:4])),)
+        return (Calls(keys[0], *map(convert, of_calls)),)
     groups, firsts = number_rows(rows.keys, rows.parts)
     order = places_in_order(groups)
-    lists = [told(picked(each, order)) for each in rows[:4]]
+    lists = [convert(picked(column, order)) for column in of_calls]
     ends = zeros(len(firsts) + 1)
     _count_groups(groups, ends)
     spans = list(starmap(slice, pairwise(accumulate(ends))))
     names = [keys[rows.keys[first]] for first in firsts]
-    return tuple(map(Calls, names, *(map(each.__getitem__, spans) for each in lists)))
+    return tuple(map(Calls, names, *(map(column.__getitem__, spans) for column in lists)))
 
 
 def _as_array(values: Column) -> Column:

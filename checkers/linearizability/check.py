@@ -255,7 +255,7 @@ def _conclude(
             if is_confirmed is False:
                 budget.progress.refuted = False
                 again = _decide(key.calls, *openings.of(key.calls, columns.kinds), model, budget, method=WALK)
-                corrected = [again if one.calls is key.calls else one for one in outcomes]
+                corrected = [again if other.calls is key.calls else other for other in outcomes]
                 examined = examined._replace(outcomes=corrected)
                 result = _conclude(question, budget, method, examined, seconds, large=large)
                 return replace(result, reason=f"{result.reason} {OVERRULED.format(key.algorithm)}")
@@ -436,7 +436,7 @@ def _orders_of(outcomes: Sequence[KeyOutcome]) -> list[dict[str, Any]]:
     """
     parts: dict[Hashable, list[list[int]]] = {}
     keys: dict[Hashable, Any] = {}
-    for calls, outcome in ((each.calls, each.outcome) for each in outcomes):
+    for calls, outcome in ((of_key.calls, of_key.outcome) for of_key in outcomes):
         if isinstance(outcome, Linearization):
             identity = freeze(calls.key)
             keys[identity] = calls.key

@@ -333,7 +333,9 @@ class Possibilities(Model):
         return self, initial if isinstance(initial, States) else States.of([initial])
 
     def step(self, state: Any, call: Call) -> Any:
-        after = States.of(following for each in state for following in self.model.next_states(each, call))
+        after = States.of(
+            following for possible in state for following in self.model.next_states(possible, call)
+        )
         return after or ILLEGAL
 
     def is_observer(self, call: Call) -> bool:
@@ -353,8 +355,8 @@ class Possibilities(Model):
 
     def describe_state(self, state: Any) -> str | None:
         """Describe all possible states, or return None if the model can't describe one of them."""
-        described = [self.model.describe_state(each) for each in state]
-        known = [each for each in described if each is not None]
+        described = [self.model.describe_state(possible) for possible in state]
+        known = [text for text in described if text is not None]
         return " or ".join(known) if len(known) == len(described) else None
 
 

@@ -222,7 +222,7 @@ class Supervisor:
         node.devices.tell_disk("ready")
         self._actions.started(node.name, {"pid": incarnation.pid})
         if not self._opened and all(
-            each.incarnation and each.incarnation.ready for each in self.nodes.values()
+            node.incarnation and node.incarnation.ready for node in self.nodes.values()
         ):
             self._opened = True
             self.pipe.write({"opened": True})

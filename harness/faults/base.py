@@ -235,4 +235,4 @@ def _implied_by(name: str) -> str | None:
 
 def parameters(fault: type[Any]) -> dict[str, Any]:
     """Return the names and defaults of a fault's parameters. None lets the fault choose."""
-    return {each.name: each.default for each in fields(fault)} if is_dataclass(fault) else {}
+    return {parameter.name: parameter.default for parameter in fields(fault)} if is_dataclass(fault) else {}

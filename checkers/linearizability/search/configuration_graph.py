@@ -85,6 +85,13 @@ class Configuration(NamedTuple):
     used: Sequence[int]
 
 
+class StateAndUse(NamedTuple):
+    """The number of a state, and the bits of the crashed calls that were used to reach it."""
+
+    state: int
+    used: int
+
+
 class Walk:
     """One walk over the returns of one key.
 
@@ -105,7 +112,7 @@ class Walk:
         self.full = (1 << self.width) - 1
         self.open = OpenCalls(kinds, self.width)
         self.returned = 0
-        self.nodes: list[tuple[int, int]] = [(0, 0)]
+        self.nodes = [StateAndUse(0, 0)]
         self._node_ids: dict[tuple[int, int], int] = {(0, 0): 0}
         self._upcoming = 0
         """The first call that wasn't invoked yet."""
@@ -256,7 +263,7 @@ class Walk:
         visited: dict[tuple[int, int], list[int]] = {}
         levels: dict[int, list[tuple[int, Trail]]] = {}
         for configuration, trail in waiting:
-            used = self.nodes[configuration >> self.width][1]
+            used = self.nodes[configuration >> self.width].used
             levels.setdefault(used.bit_count(), []).append((configuration, trail))
         while levels:
             # Fewest crashed calls first, so a configuration is visited before all that it dominates.
@@ -322,14 +329,14 @@ class Walk:
         node = self._node_ids.get((state, used))
         if node is None:
             node = self._node_ids[state, used] = len(self.nodes)
-            self.nodes.append((state, used))
+            self.nodes.append(StateAndUse(state, used))
         return node
 
     def _keep_undominated(self, survivors: dict[int, Trail]) -> None:
         """Drop the configurations that use a superset of what another, otherwise equal one uses."""
         nodes, width, full = self.nodes, self.width, self.full
         kept: dict[tuple[int, int], list[int]] = {}
-        by_use = sorted(survivors, key=lambda configuration: nodes[configuration >> width][1].bit_count())
+        by_use = sorted(survivors, key=lambda configuration: nodes[configuration >> width].used.bit_count())
         for configuration in by_use:
             state, used = nodes[configuration >> width]
             uses = kept.setdefault((state, configuration & full), [])
@@ -344,7 +351,7 @@ class Walk:
             stuck=stuck,
             states=self._states(self.alive),
             open=self.open.calls(),
-            passed=tuple(each if isinstance(each, Passed) else self._passed(*each) for each in self.passed),
+            passed=tuple(step if isinstance(step, Passed) else self._passed(*step) for step in self.passed),
             order=unwind(next(iter(self.alive.values()))),
             known=self._known,
         )
@@ -353,7 +360,7 @@ class Walk:
     def _states(self, alive: Iterable[int]) -> tuple[Any, ...]:
         """Return the states of these configurations, each once."""
         nodes = [configuration >> self.width for configuration in alive]
-        numbers = [self.nodes[node][0] for node in nodes] if self.supply.size else nodes
+        numbers = [self.nodes[node].state for node in nodes] if self.supply.size else nodes
         states = self.transitions.states
         if len(numbers) == 1:  # after most returns of a short key
             return (states[numbers[0]],)
@@ -363,7 +370,7 @@ class Walk:
         """Describe the configurations that were alive just after a return."""
         needed = -1 if self.supply.size else 0
         for configuration in alive if needed else ():
-            needed &= self.nodes[configuration >> self.width][1]
+            needed &= self.nodes[configuration >> self.width].used
         return Passed(call, self._states(alive), tuple(sorted(self._crashed(needed))))
 
     def _crashed(self, used: int) -> list[int]:

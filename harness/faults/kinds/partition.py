@@ -170,7 +170,7 @@ class Partition(Fault):
             raise UsageError(
                 f"{entry.id}: `groups` and `links` can't be combined with `target` or `direction`."
             )
-        members = [node for each in self.groups or self.links or () for node in each]
+        members = [node for group in self.groups or self.links or () for node in group]
         for node in members:
             if node not in nodes and (node != CLIENTS or self.links is None):
                 raise UsageError(f"{entry.id}: there is no node {node!r}; the nodes are {', '.join(nodes)}.")
