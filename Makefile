@@ -116,7 +116,7 @@ lint: $(VENV)/installed
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy -p splitbrain
-	$(BIN)/lint-imports --config layers.toml
+	$(BIN)/lint-imports layers.toml
 
 bench: $(VENV)/installed
 	$(BIN)/python benchmarks/compare.py

@@ -10,7 +10,7 @@ from __future__ import annotations
 import signal
 from collections import defaultdict, deque
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from . import process_tree
 from .clock.readings import ClockReadings
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
     from .supervisor import Supervisor
 
 
+class _PauseOrResume(NamedTuple):
+    ticket: int
+    stops: bool
+
+
 class Actions:
     """Tickets in progress."""
 
@@ -33,8 +38,8 @@ class Actions:
         self._supervisor = supervisor
         self._deaths: dict[str, list[int]] = defaultdict(list)
         self._starts: dict[str, list[int]] = defaultdict(list)
-        self._stops: dict[str, deque[tuple[int, bool]]] = defaultdict(deque)
-        """Queued pauses (true) and resumes. Each waits until the previous one is observed.
+        self._stops: dict[str, deque[_PauseOrResume]] = defaultdict(deque)
+        """Queued pauses and resumes. Each waits until the previous one is observed.
 
         Otherwise a SIGCONT could discard a pending SIGSTOP, which would never be observed.
         """
@@ -168,7 +173,7 @@ class Actions:
     def _pause_or_resume(self, ticket: int, node: NodeProcess, *, stopped: bool) -> None:
         if not stopped:
             self._check_still_paused(ticket, node)
-        self._stops[node.name].append((ticket, stopped))
+        self._stops[node.name].append(_PauseOrResume(ticket, stopped))
         if len(self._stops[node.name]) == 1:
             self.advance_pauses(node)
 

@@ -75,7 +75,7 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
 
 def unjudged_results(history: History, model: Model) -> dict[str, str]:
     """Return a remark for each function whose results say something that the model doesn't look at."""
-    remarks = {}
+    remarks: dict[str, str] = {}
     for number, name in enumerate(history.functions):
         if name in model.ignores_results:
             own = compress(zip(history.values, history.results, strict=True), map(number.__eq__, history.f))

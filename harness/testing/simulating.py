@@ -178,7 +178,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         raise found(case, seed=seed, kind=kind, directory=folder)
     if search.stuck:
         raise StuckError(search.stuck)
-    for doubt, _ in conclude_search(search, may_be_short=True).doubts:
+    for doubt in (doubt.sentence for doubt in conclude_search(search, may_be_short=True).doubts):
         if search.unrepeated:
             divergence = repeats(search.task, min(search.unrepeated), ())
             raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)
