@@ -23,6 +23,7 @@ from ...errors import UndecidedError, UsageError
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
 from ...findings.fingerprint import SIGNATURE, UNDER, blamed_in, fingerprint
+from ...findings.known import Marks
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
@@ -277,7 +278,11 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")
     of_kind = [violation for violation in verdict["violations"] if violation["kind"] == result["kind"]]
-    return fingerprint(system_name(directory, read_record(directory)), of_kind).id if of_kind else ""
+    if not of_kind:
+        return ""
+    record = read_record(directory)
+    found = fingerprint(system_name(directory, record), of_kind)
+    return Marks.of_store(store).applied_to(found, record.spec.faults).id
 
 
 def _suspects(
