@@ -95,8 +95,8 @@ class Aside(str):
     __slots__ = ()
 
 
-class Alarm(str):
-    """A remark on what may be a bug although no check says so. A search repeats it in its own verdict."""
+class Alarm(Caveat):
+    """A remark on what may be a bug, or may hide one. Searches and campaigns repeat it in their verdicts."""
 
     __slots__ = ()
 

@@ -71,6 +71,9 @@ class TestCounts:
             **{word: self.outcomes[word] for word in OUTCOMES},
             **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
             "too_few": self.too_few,
+            "alarm": next(
+                (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm), ""
+            ),
             "excused": self.excused,
             "not_tested": self.not_tested(),
         }

@@ -124,6 +124,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """What it cost a campaign, if that is not its `seconds` because it ran beside other clusters."""
     tested: tuple[str, ...] | None = None
     """The faults that were seen to take effect in a real run of a search."""
+    alarm: str = ""
+    """Its first remark that the verdict on many runs has to repeat, as on two leaders in one term."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:

@@ -78,8 +78,14 @@ def test_a_new_finding_outranks_everything(conclude):
 
 
 def test_a_run_that_was_refused_is_a_mistake_of_the_set_up(conclude):
-    summary = conclude({"verdict": "failed", "reason": "a file is missing", "causes": ("set-up",)})
+    refused = {"verdict": "failed", "reason": "a file is missing", "causes": ("never-came-up", "set-up")}
+    summary = conclude(refused, plan='on = "local"')
     assert (summary["exit_code"], "outage" in render_campaign(summary)) == (64, False)
+
+
+def test_a_night_repeats_the_alarm_of_a_run_that_passed(conclude):
+    summary = conclude({**VALID, "alarm": ".env was left out."}, plan='on = "local"')
+    assert ".env was left out." in render_campaign(summary, width=1000)
 
 
 def test_the_page_has_no_control_characters_of_a_crash(conclude):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...verdict import Aside
+from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
 from .disk_faults import remarks_on_exits, remarks_on_strikes
 from .hints import hints_for_the_author, remarks_on_errors
@@ -29,7 +29,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: remarks_on_elections(run.resolved.system, members, notes, violations),
         lambda: draft.warnings,
         # Why the test may not be the one that the user meant.
-        lambda: () if run.spec.endpoints else outcome.inspection,  # else they are among the warnings
+        lambda: () if run.spec.endpoints else map(Alarm, outcome.inspection),  # else they are warnings
         lambda: judgement.facts.errors,
         lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
         lambda: draft.remarks,

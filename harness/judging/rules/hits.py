@@ -68,7 +68,7 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
             "root, outside containers."
         )
     if why := only_killed(facts.faults):
-        yield f"Not tested: {why}. That is as it should be for a role that keeps no data."
+        yield Caveat(f"Not tested: {why}. That is as it should be for a role that keeps no data.")
     if not facts.claims_to_serve or facts.after_faults is None or not facts.attempts.all.last_served():
         return
     tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}

@@ -45,8 +45,6 @@ class CaseRun:
     hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
     not_tested: Mapping[str, Any] = field(default_factory=dict)
     """Both as in the `coverage` of its verdict."""
-    alarm: str = ""
-    """Its first remark on what may be a bug, such as two leaders in one term."""
 
     @property
     def findings(self) -> list[Fingerprint]:
@@ -64,6 +62,7 @@ class CaseRun:
         result = structs.replace(
             self.result.with_verdict(verdict, *(finding.id for finding in findings)),
             seconds=round(ended - self.ended, 3),
+            alarm=next((str(remark) for remark in remarks_of(verdict) if isinstance(remark, Alarm)), ""),
             was_overloaded="busy" in context or bool(self.plan.safety_only),
             tested=tuple(sorted({fault["fault"] for fault in occurrences if fault.get("took_effect", True)})),
         )
@@ -74,7 +73,6 @@ class CaseRun:
             finding=next(iter(findings), None),
             other_findings=findings[1:],
             leader_changes=leader_changes(verdict),
-            alarm=next((remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)), ""),
             hit=coverage.get("hit", {}),
             not_tested=coverage.get("not_tested", {}),
             occurrences=occurrences,

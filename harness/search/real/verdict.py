@@ -117,8 +117,8 @@ def _conclude(space: RealSpace, progress: Progress) -> Summary:
 
 def _first_alarm(progress: Progress) -> list[str]:
     """Repeat the alarm of the first run that had one, since such a run may have passed."""
-    runs = [case_run for case_run in progress.case_runs if case_run.alarm]
-    return [f"In the run with seed {run.case.seed}, {run.alarm}" for run in runs[:1]]
+    runs = [case_run for case_run in progress.case_runs if case_run.result.alarm]
+    return [f"In the run with seed {run.case.seed}: {run.result.alarm}" for run in runs[:1]]
 
 
 def _if_short(progress: Progress) -> str:
