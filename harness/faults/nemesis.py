@@ -162,17 +162,17 @@ class Nemesis:
         self._performer.advance(now)
         self._executor.advance(now)
         self._plan_strikes(now)
-        for each in self.status.current:
-            if each.phase is Phase.WAITING and each.wake <= now:
-                self._start(each, now)
-            elif each.phase is Phase.ON and each.watch is not None and each.due is not None:
-                each.watch.advance(now)
-                if now >= each.due:
-                    self._end(each, now)
-            elif each.phase is Phase.ENDED and each.watch is not None:
-                each.watch.advance(now)
-                if each.watch.decided:
-                    self._conclude(each, each.watch.verdict is True, now)
+        for occurrence in self.status.current:
+            if occurrence.phase is Phase.WAITING and occurrence.wake <= now:
+                self._start(occurrence, now)
+            elif occurrence.phase is Phase.ON and occurrence.watch is not None and occurrence.due is not None:
+                occurrence.watch.advance(now)
+                if now >= occurrence.due:
+                    self._end(occurrence, now)
+            elif occurrence.phase is Phase.ENDED and occurrence.watch is not None:
+                occurrence.watch.advance(now)
+                if occurrence.watch.decided:
+                    self._conclude(occurrence, occurrence.watch.verdict is True, now)
         self._refresh()
 
     def next_wake(self) -> int | None:
@@ -183,13 +183,15 @@ class Nemesis:
         """Work out `next_wake` and the flags of `status` after a change."""
         status = self.status
         status.put_away()
-        wakes = [each.next_wake() for each in status.current]
+        wakes = [occurrence.next_wake() for occurrence in status.current]
         wakes += [status.next_planned, self._performer.next_wake(), self._executor.next_wake()]
         wakes += [series.next_wake() for series in self.status.series]
         wakes += [chase.next_wake() for chase in self._chases]
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
         status.is_acting = not self._performer.idle
-        status.settled = not status.is_acting and all(each.phase in IDLE for each in status.current)
+        status.settled = not status.is_acting and all(
+            occurrence.phase in IDLE for occurrence in status.current
+        )
         status.is_idle = status.settled and self._wake == NEVER
 
     # The plan.
@@ -231,14 +233,14 @@ class Nemesis:
         for series in self.status.series:
             series.close()
             self._continue(series, now)
-        for each in self.status.current:
-            if each.phase is Phase.WAITING:
-                self._abandon(each, "The run ended before the fault began.", now)
-            elif each.phase is Phase.ARMED and each.entry.when is not None:
-                self._disarm(each, now)
-                self._abandon(each, f"Its trigger ({each.entry.when.effect}) never fired.", now)
-            elif each.phase is Phase.ON:
-                self._end(each, now)
+        for occurrence in self.status.current:
+            if occurrence.phase is Phase.WAITING:
+                self._abandon(occurrence, "The run ended before the fault began.", now)
+            elif occurrence.phase is Phase.ARMED and occurrence.entry.when is not None:
+                self._disarm(occurrence, now)
+                self._abandon(occurrence, f"Its trigger ({occurrence.entry.when.effect}) never fired.", now)
+            elif occurrence.phase is Phase.ON:
+                self._end(occurrence, now)
 
     def _count_served(self, node: str, now: int) -> None:
         for chase in self._chases:
@@ -268,41 +270,45 @@ class Nemesis:
             self.status.take_up(series.last.wake)
             self._start(series.last, now)
 
-    def _start(self, each: Occurrence, now: int) -> None:
-        if each.entry.when is None:
-            self._begin(each, now)
+    def _start(self, occurrence: Occurrence, now: int) -> None:
+        if occurrence.entry.when is None:
+            self._begin(occurrence, now)
         else:
-            self._arm(each, each.entry.when, now)
+            self._arm(occurrence, occurrence.entry.when, now)
 
     # Triggers: armed inside nodes; a node that meets one stops there until it is released.
 
-    def _watched(self, each: Occurrence) -> Sequence[str]:
-        return watched(each.entry.when, self._cluster) if each.entry.when is not None else ()
+    def _watched(self, occurrence: Occurrence) -> Sequence[str]:
+        return watched(occurrence.entry.when, self._cluster) if occurrence.entry.when is not None else ()
 
-    def _arm(self, each: Occurrence, when: Trigger, now: int) -> None:
+    def _arm(self, occurrence: Occurrence, when: Trigger, now: int) -> None:
         """Arm a trigger on every watched node that runs; the others are armed when they are up."""
-        each.phase = Phase.ARMED
-        self._log(each, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
-        for node in self._watched(each):
+        occurrence.phase = Phase.ARMED
+        self._log(occurrence, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
+        for node in self._watched(occurrence):
             if when.on_disk or node not in self._nodes.down:
-                self._arm_on(node, each, now)
+                self._arm_on(node, occurrence, now)
 
-    def _arm_on(self, node: str, each: Occurrence, now: int, *, again: bool = False) -> None:
-        when = each.entry.when
+    def _arm_on(self, node: str, occurrence: Occurrence, now: int, *, again: bool = False) -> None:
+        when = occurrence.entry.when
         assert when is not None
-        self._submit(Arm(node, each.entry.id, when.effect, when.where, 0 if again else when.skip), now)
+        self._submit(Arm(node, occurrence.entry.id, when.effect, when.where, 0 if again else when.skip), now)
 
     def _came_up(self, node: str, now: int) -> None:
         self._nodes.came_up(node)
-        for each in self.status.current:
+        for occurrence in self.status.current:
             # A process forgets its triggers when it dies; its disk does not.
-            if each.phase is Phase.ARMED and not each.on_disk and node in self._watched(each):
-                self._arm_on(node, each, now)
+            if (
+                occurrence.phase is Phase.ARMED
+                and not occurrence.on_disk
+                and node in self._watched(occurrence)
+            ):
+                self._arm_on(node, occurrence, now)
 
-    def _disarm(self, each: Occurrence, now: int) -> None:
-        for node in self._watched(each):
-            if node != each.triggered and (each.on_disk or node not in self._nodes.down):
-                self._submit(Disarm(node, each.entry.id), now)
+    def _disarm(self, occurrence: Occurrence, now: int) -> None:
+        for node in self._watched(occurrence):
+            if node != occurrence.triggered and (occurrence.on_disk or node not in self._nodes.down):
+                self._submit(Disarm(node, occurrence.entry.id), now)
 
     def _release(self, node: str, now: int, *, on_disk: bool) -> None:
         if self._nodes.goes_on(node):
@@ -312,171 +318,181 @@ class Nemesis:
     def _fired(self, event: Triggered, now: int) -> None:
         """Begin the fault for the first matching node. Any other node is released at once."""
         self._nodes.stopped(event.node)
-        each = self.status.occurrences.get(event.trigger)
-        if each is None or each.phase is not Phase.ARMED or each.entry.when is None:
+        occurrence = self.status.occurrences.get(event.trigger)
+        if occurrence is None or occurrence.phase is not Phase.ARMED or occurrence.entry.when is None:
             self._release(event.node, now, on_disk=event.where is not None)
             return
-        aim = read_aim(each.entry.when.node, self._cluster)
+        aim = read_aim(occurrence.entry.when.node, self._cluster)
         if aim is not None and aim.kind and event.node not in self._nodes.leading()[aim.kind]:
             # It is armed again before it goes on, so that no effect in between is missed.
-            self._arm_on(event.node, each, now, again=True)
-            self._release(event.node, now, on_disk=each.on_disk)
+            self._arm_on(event.node, occurrence, now, again=True)
+            self._release(event.node, now, on_disk=occurrence.on_disk)
             return
-        each.triggered = event.node
-        each.triggered_by = {"node": event.node, "effect": event.effect}
+        occurrence.triggered = event.node
+        occurrence.triggered_by = {"node": event.node, "effect": event.effect}
         if event.where is not None:
-            each.triggered_by = {**each.triggered_by, "where": event.where}
-        self._log(each, "fired", now, **each.triggered_by)
-        self._disarm(each, now)
-        self._begin(each, now)
+            occurrence.triggered_by = {**occurrence.triggered_by, "where": event.where}
+        self._log(occurrence, "fired", now, **occurrence.triggered_by)
+        self._disarm(occurrence, now)
+        self._begin(occurrence, now)
 
     # Beginning.
 
-    def _view(self, each: Occurrence) -> ClusterView:
-        active = self._others(each)
+    def _view(self, occurrence: Occurrence) -> ClusterView:
+        active = self._others(occurrence)
         cuts = [cut for cut in active if cut.phase is Phase.ON and isinstance(cut.fault, Partition)]
         return ClusterView(
             cluster=self._cluster,
             leading=self._nodes.leading(),
             down=self._nodes.down,
             paused=self._nodes.paused,
-            triggered=each.triggered,
+            triggered=occurrence.triggered,
             hit=frozenset(node for occurrence in active for node in occurrence.nodes),
             clock_bound=self._clock_bound,
             under_way=frozenset(occurrence.entry.fault for occurrence in active),
             cut_off=frozenset(node for cut in cuts for node in cut.nodes),
         )
 
-    def _begin(self, each: Occurrence, now: int) -> None:
-        entry, view = each.entry, self._view(each)
+    def _begin(self, occurrence: Occurrence, now: int) -> None:
+        entry, view = occurrence.entry, self._view(occurrence)
         try:
             injection = begin_on_hosts(
-                each.fault, entry, view, random.Random(f"{self._plan.seed}/{entry.id}")
+                occurrence.fault, entry, view, random.Random(f"{self._plan.seed}/{entry.id}")
             )
             actions = [action_to_json(action) for action in injection.begin]
         except UnresolvedTargetError as error:
-            if entry.at is not None and now < each.ends(now):
-                each.wake = now + RETRY
+            if entry.at is not None and now < occurrence.ends(now):
+                occurrence.wake = now + RETRY
                 return
-            self._abandon(each, f"It could not begin: {error}.", now)
+            self._abandon(occurrence, f"It could not begin: {error}.", now)
             return
         except Exception as error:  # noqa: BLE001  an error in a custom fault must not end the run
-            self._abandon(each, f"It could not begin: {type(error).__name__}: {error}.", now)
+            self._abandon(occurrence, f"It could not begin: {type(error).__name__}: {error}.", now)
             return
         if injection.took_effect.links and not self._probes:
             begun, ended = Evidence(links_were_used), Evidence(actions_succeeded("end"))
             injection = replace(injection, took_effect=begun, has_ended=ended)
-        each.injection, each.phase = injection, Phase.BEGINNING
-        self._log(each, "begin", now, nodes=list(injection.nodes), actions=actions)
+        occurrence.injection, occurrence.phase = injection, Phase.BEGINNING
+        self._log(occurrence, "begin", now, nodes=list(injection.nodes), actions=actions)
         self._record(entry.fault, {"id": entry.id, "phase": "begin", "nodes": list(injection.nodes)}, now)
-        if each.on_disk:
+        if occurrence.on_disk:
             # The triggering node is held in a call, and its peers may be unable to come up without it.
             for action in injection.begin:
                 if isinstance(action, Kill | PowerCut | FailCall):
                     self._performer.cut_restart_short(action.node, now)
-        self._carry_out(each, "begin", injection.begin, now)
+        self._carry_out(occurrence, "begin", injection.begin, now)
 
-    def _on(self, each: Occurrence, now: int) -> None:
+    def _on(self, occurrence: Occurrence, now: int) -> None:
         """Handle a fully injected fault: release the node stopped at its trigger, and start observing."""
-        assert each.injection is not None
-        each.phase, each.began = Phase.ON, now
+        assert occurrence.injection is not None
+        occurrence.phase, occurrence.began = Phase.ON, now
         self.status.last_change = now
-        each.due = now if self._closing else max(now, each.ends(now))
-        self._log(each, "on", now)
-        if each.triggered is not None:
-            self._release(each.triggered, now, on_disk=each.on_disk)
-        evidence, left = each.injection.took_effect, (each.due - now) / SECOND
+        occurrence.due = now if self._closing else max(now, occurrence.ends(now))
+        self._log(occurrence, "on", now)
+        if occurrence.triggered is not None:
+            self._release(occurrence.triggered, now, on_disk=occurrence.on_disk)
+        evidence, left = occurrence.injection.took_effect, (occurrence.due - now) / SECOND
         evidence = replace(evidence, within=min(evidence.within, 0.8 * left))
-        sight = self._sight(each)
-        each.watch = Watch("on", evidence, each.observations, sight, self._performer, patience=None)
+        sight = self._sight(occurrence)
+        occurrence.watch = Watch(
+            "on", evidence, occurrence.observations, sight, self._performer, patience=None
+        )
         if self._closing:
-            self._end(each, now)
+            self._end(occurrence, now)
         else:
-            each.watch.advance(now)
+            occurrence.watch.advance(now)
 
     # Ending.
 
-    def _end(self, each: Occurrence, now: int) -> None:
-        assert each.injection is not None
-        assert each.watch is not None
-        each.watch.stop()
-        each.took_effect, each.ended, each.phase = each.watch.verdict, now, Phase.ENDING
-        actions = each.injection.end
-        self._log(each, "end", now, actions=[action_to_json(action) for action in actions])
-        self._carry_out(each, "end", actions, now)
+    def _end(self, occurrence: Occurrence, now: int) -> None:
+        assert occurrence.injection is not None
+        assert occurrence.watch is not None
+        occurrence.watch.stop()
+        occurrence.took_effect, occurrence.ended, occurrence.phase = (
+            occurrence.watch.verdict,
+            now,
+            Phase.ENDING,
+        )
+        actions = occurrence.injection.end
+        self._log(occurrence, "end", now, actions=[action_to_json(action) for action in actions])
+        self._carry_out(occurrence, "end", actions, now)
 
-    def _off(self, each: Occurrence, now: int) -> None:
-        assert each.injection is not None
-        each.cleared, each.phase = now, Phase.ENDED
+    def _off(self, occurrence: Occurrence, now: int) -> None:
+        assert occurrence.injection is not None
+        occurrence.cleared, occurrence.phase = now, Phase.ENDED
         self.status.last_change = now
-        value = {"id": each.entry.id, "phase": "end", "nodes": list(each.injection.nodes)}
-        self._record(each.entry.fault, value, now)
-        self._log(each, "off", now)
-        evidence, sight = each.injection.has_ended, self._sight(each, ended=True)
-        each.watch = Watch(
+        value = {"id": occurrence.entry.id, "phase": "end", "nodes": list(occurrence.injection.nodes)}
+        self._record(occurrence.entry.fault, value, now)
+        self._log(occurrence, "off", now)
+        evidence, sight = occurrence.injection.has_ended, self._sight(occurrence, ended=True)
+        occurrence.watch = Watch(
             "off",
             evidence,
-            each.observations,
+            occurrence.observations,
             sight,
             self._performer,
             patience=END_EVIDENCE_TIMEOUT_NS,
             insists=self._repeats_lost_probes,
         )
-        each.watch.advance(now)
+        occurrence.watch.advance(now)
 
-    def _conclude(self, each: Occurrence, has_ended: bool, now: int) -> None:  # noqa: FBT001  a verdict, not a mode
-        assert each.injection is not None
-        final = each.injection.took_effect.judged(each.observations)
-        each.took_effect = each.took_effect if final is None else final
-        each.has_ended, each.phase = has_ended, Phase.OVER
-        record = each.record()
+    def _conclude(self, occurrence: Occurrence, has_ended: bool, now: int) -> None:  # noqa: FBT001  a verdict, not a mode
+        assert occurrence.injection is not None
+        final = occurrence.injection.took_effect.judged(occurrence.observations)
+        occurrence.took_effect = occurrence.took_effect if final is None else final
+        occurrence.has_ended, occurrence.phase = has_ended, Phase.OVER
+        record = occurrence.record()
         if record.lapsed:
-            each.took_effect, each.error = False, each.error or record.lapsed
-            record = each.record()
+            occurrence.took_effect, occurrence.error = False, occurrence.error or record.lapsed
+            record = occurrence.record()
         seen = {"took_effect": record.took_effect, "has_ended": has_ended, "evidence": list(record.evidence)}
-        self._log(each, "observed", now, **seen)
+        self._log(occurrence, "observed", now, **seen)
 
-    def _abandon(self, each: Occurrence, error: str, now: int) -> None:
+    def _abandon(self, occurrence: Occurrence, error: str, now: int) -> None:
         """Give up a fault that never began."""
-        each.error, each.took_effect, each.phase = error, False, Phase.OVER
-        if each.triggered is not None:
-            self._release(each.triggered, now, on_disk=each.on_disk)
-        self._log(each, "abandoned", now, error=error)
+        occurrence.error, occurrence.took_effect, occurrence.phase = error, False, Phase.OVER
+        if occurrence.triggered is not None:
+            self._release(occurrence.triggered, now, on_disk=occurrence.on_disk)
+        self._log(occurrence, "abandoned", now, error=error)
 
     # Acting.
 
-    def _carry_out(self, each: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
+    def _carry_out(
+        self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
+    ) -> None:
         """Execute a fault's actions. `_acted` is called once for each."""
-        assert each.injection is not None
-        each.pending = len(actions)
+        assert occurrence.injection is not None
+        occurrence.pending = len(actions)
         if not actions:
-            self._next(each, stage, now)
-        elif each.injection.in_order:
-            self._act(each, stage, actions, now)
+            self._next(occurrence, stage, now)
+        elif occurrence.injection.in_order:
+            self._act(occurrence, stage, actions, now)
         else:
             for action in actions:
-                self._act(each, stage, (action,), now)
+                self._act(occurrence, stage, (action,), now)
 
-    def _act(self, each: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
+    def _act(self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
         """Execute the first action. The later ones are in no queue yet, so they hold up no other fault."""
-        acted = partial(self._acted, each, actions[1:])
-        self._executor.act(each.entry.id, stage, actions[0], acted, now, until=each.ends(now))
+        acted = partial(self._acted, occurrence, actions[1:])
+        self._executor.act(occurrence.entry.id, stage, actions[0], acted, now, until=occurrence.ends(now))
 
-    def _acted(self, each: Occurrence, later: Sequence[Action | Ask], seen: Observation, now: int) -> None:
+    def _acted(
+        self, occurrence: Occurrence, later: Sequence[Action | Ask], seen: Observation, now: int
+    ) -> None:
         """Record an action's outcome, and enter the next phase after the last one."""
         if isinstance(seen.action, Kill | PowerCut):
             # Notes may have come between the order and the death.
             self._nodes.forget(seen.action.node)
-        each.observations.append(seen)
-        each.error = each.error or seen.error
-        each.pending -= 1
+        occurrence.observations.append(seen)
+        occurrence.error = occurrence.error or seen.error
+        occurrence.pending -= 1
         if later:
-            self._act(each, seen.stage, later, now)
-        elif each.pending == 0:
-            self._next(each, seen.stage, now)
+            self._act(occurrence, seen.stage, later, now)
+        elif occurrence.pending == 0:
+            self._next(occurrence, seen.stage, now)
 
-    def _next(self, each: Occurrence, stage: Stage, now: int) -> None:
-        (self._on if stage == "begin" else self._off)(each, now)
+    def _next(self, occurrence: Occurrence, stage: Stage, now: int) -> None:
+        (self._on if stage == "begin" else self._off)(occurrence, now)
 
     def _submit(self, action: Action, now: int) -> None:
         """Perform an action whose outcome is not needed. It is harmless if the node dies meanwhile."""
@@ -484,12 +500,20 @@ class Nemesis:
 
     # Helpers.
 
-    def _sight(self, each: Occurrence, *, ended: bool = False) -> Sight:
-        return sight_over(self._nodes, lambda: self._others(each), ended=ended)
+    def _sight(self, occurrence: Occurrence, *, ended: bool = False) -> Sight:
+        return sight_over(self._nodes, lambda: self._others(occurrence), ended=ended)
 
     def _others(self, occurrence: Occurrence) -> list[Occurrence]:
         """Return the other faults that may have an effect now."""
-        return [each for each in self.status.in_phase(*ACTIVE) if each is not occurrence]
+        return [other for other in self.status.in_phase(*ACTIVE) if other is not occurrence]
 
-    def _log(self, each: Occurrence, phase: str, now: int, **fields: Any) -> None:
-        self._journal({"time": now, "id": each.entry.id, "fault": each.entry.fault, "phase": phase, **fields})
+    def _log(self, occurrence: Occurrence, phase: str, now: int, **fields: Any) -> None:
+        self._journal(
+            {
+                "time": now,
+                "id": occurrence.entry.id,
+                "fault": occurrence.entry.fault,
+                "phase": phase,
+                **fields,
+            }
+        )

@@ -126,9 +126,9 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
         model=record.model or None,
         operations=len(history),
         certificates={
-            each.checker: f"certificates/{each.checker}.json"
-            for each in results
-            if each.certificate is not None
+            result.checker: f"certificates/{result.checker}.json"
+            for result in results
+            if result.certificate is not None
         },
         measurements=measurements
         | (optional.take("A measurement", lambda: _measured(resolved, recorded)) or {}),
@@ -226,7 +226,7 @@ def _for_checkers(run: StoredRun, facts: Facts) -> RecordedRun:
     return RecordedRun(
         history=run.history,
         members=members,
-        notes={each.name: run.notes.get(each.name, []) for each in members},
+        notes={member.name: run.notes.get(member.name, []) for member in members},
         records=outcome.faults,
         exits=outcome.exits or crashes(facts),
         excused=outcome.excused,

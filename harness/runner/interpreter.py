@@ -151,7 +151,7 @@ class Interpreter:
     @property
     def open_operations(self) -> tuple[Invocation, ...]:
         """The operations that have not ended, by thread."""
-        return tuple(each.invocation for each in self._sessions.open if each.invocation is not None)
+        return tuple(session.invocation for session in self._sessions.open if session.invocation is not None)
 
     @property
     def is_idle(self) -> bool:
