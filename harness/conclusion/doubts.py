@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 SEEDS_NAMED = 5
 LEAST_VALID_SHARE = 0.1
-"""A known bug that fails more of the runs leaves only the mildest ones to pass."""
+"""A known bug that fails more of the runs leaves only the mildest ones, of which `FEW_RUNS` are needed."""
 FEW_RUNS = 100
 """With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
 
@@ -76,7 +76,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
 
 def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
     """Yield a doubt if known findings have left too few valid runs. A run that failed is no evidence."""
-    if valid < LEAST_VALID_SHARE * (excused + valid):
+    if valid < min(FEW_RUNS, LEAST_VALID_SHARE * (excused + valid)):
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
             f"Known findings failed {excused:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "

@@ -112,7 +112,11 @@ def test_a_mark_without_a_scope_goes_on_excusing_its_own_bug_and_no_other(night,
     if place.endswith(".toml"):
         Path(place).write_text(f"[{night.finding}]\nknown-until = 2999-01-01\n")
         entry = ""
-    assert [night(bug, entry)["exit_code"] for bug in ("", CORRUPTS, DROPS)] == [0, 1, 1]
+    alone = night("", entry)
+    assert [(found["state"], found["in_campaign"]["runs"]) for found in alone["findings"]] == [
+        ("known", alone["excused"])
+    ]
+    assert [night(bug, entry)["exit_code"] for bug in (CORRUPTS, DROPS)] == [1, 1]
 
 
 @pytest.mark.slow

@@ -31,12 +31,13 @@ class Records(Protocol):
         """Record a run, and keep its `folder` if given. Return the line, and the folder's new path."""
 
 
-@dataclass(frozen=True)
+@dataclass
 class StoreRecords:
     """Runs are made in `work`. Each gets a line in the journal of `store`, and some are kept there."""
 
     store: Path
     work: Path
+    _is_first: bool = True
 
     def scratch(self, seed: int, follow_up: int) -> Path:
         return self.work / f"{seed}-{follow_up}"
@@ -46,12 +47,15 @@ class StoreRecords:
     ) -> tuple[RunResult, Path | None]:
         kept = None
         if folder is not None and folder.name == FAILED_START:
-            kept = self.store / folder.parent.name / f"{FAILED_START}-{result.seed}"
+            # If the first cluster fails, the search ends, and leaves its logs where `run` would.
+            name = FAILED_START if self._is_first else f"{FAILED_START}-{result.seed}"
+            kept = self.store / folder.parent.name / name
             result = keep_failed_start(result, folder, kept)
         elif folder is not None:
             name = f"{datetime.fromisoformat(result.started):%Y-%m-%dT%H-%M-%S}-{result.seed}"
             kept = move_run(RunDirectory(folder), self.store, name).path
             result = replace(moved(result, folder, kept), where=f"{kept.parent.name}/{name}")
+        self._is_first = False
         record_runs(self.store, [result])
         return result, kept
 
