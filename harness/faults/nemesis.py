@@ -347,9 +347,9 @@ class Nemesis:
             down=self._nodes.down,
             paused=self._nodes.paused,
             triggered=occurrence.triggered,
-            hit=frozenset(node for occurrence in active for node in occurrence.nodes),
+            hit=frozenset(node for other in active for node in other.nodes),
             clock_bound=self._clock_bound,
-            under_way=frozenset(occurrence.entry.fault for occurrence in active),
+            under_way=frozenset(other.entry.fault for other in active),
             cut_off=frozenset(node for cut in cuts for node in cut.nodes),
         )
 
