@@ -12,10 +12,12 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
-from splitbrain.histories.errors import Caveat
 
 from .compat.verdicts import VERSION, old_caveats, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from .remarks import Alarm as Alarm  # noqa: PLC0414  a verdict's parts are taken from here
+from .remarks import Aside as Aside  # noqa: PLC0414
+from .remarks import Caveat
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -87,18 +89,6 @@ GATES = {
     "files-complete": "the run's files are complete and unchanged",
 }
 """The condition of each sanity check. All must hold for a run to be valid."""
-
-
-class Aside(str):
-    """A remark that may explain an unknown verdict. With any other, only `--verbose` shows it."""
-
-    __slots__ = ()
-
-
-class Alarm(Caveat):
-    """A remark on what may be a bug, or may hide one. Searches and campaigns repeat it in their verdicts."""
-
-    __slots__ = ()
 
 
 REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}

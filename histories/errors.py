@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Self
 
+from splitbrain.remarks import Caveat as Caveat  # noqa: PLC0414  readers take all their remarks from here
+
 if TYPE_CHECKING:
     from collections.abc import Collection
 
@@ -51,12 +53,6 @@ TIED = "several clients complete one operation and invoke the next at the same t
 
 class Doubt(str):
     """A reader's remark about something that could hide a violation. Its history can't be called valid."""
-
-    __slots__ = ()
-
-
-class Caveat(str):
-    """A remark on something that was not tested or not checked. A pass shows each of them."""
 
     __slots__ = ()
 

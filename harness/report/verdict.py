@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Offer
 from splitbrain.checkers.values import listed
-from splitbrain.histories.errors import Caveat
 
+from ..remarks import Caveat
 from ..verdict import KINDS, Aside, kind_in_words, remarks_of
 from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
 

@@ -7,6 +7,8 @@ import pytest
 from msgspec.structs import fields
 
 from splitbrain.campaign import plan as campaigns
+from splitbrain.campaign import plan_reader
+from splitbrain.checkers.result import CheckResult, Offer
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
 from splitbrain.verdict import Aside, Verdict
 
@@ -35,8 +37,17 @@ def test_every_field_on_the_page_exists(heading, kind):
 
 
 def test_every_field_of_a_verdict_on_the_page_exists():
+    question = CheckResult("", "unknown", "", "", offers=[Offer("If so", "--ignore f")])
     verdict = Verdict(
-        valid=True, reason="", file="a", run="b", trace="c", error="d", context={}, remarks=[Aside("e")]
+        checks=[question],
+        valid=True,
+        reason="",
+        file="a",
+        run="b",
+        trace="c",
+        error="d",
+        context={},
+        remarks=[Aside("e")],
     )
     assert set() < named("## A verdict") <= verdict.to_json().keys()
 
@@ -49,5 +60,5 @@ def test_the_plan_on_the_page_can_be_read(tmp_path):
 def test_the_campaign_of_the_manual_can_be_carried_out(tmp_path):
     night = re.search(r"```toml\n(.*?)```", (DOCS / "ci.md").read_text(), re.DOTALL)[1]
     (tmp_path / "night.toml").write_text(night + re.search(r"\[\[known\]\]\n[^`]*", PAGE)[0])
-    _, tests = campaigns.read_plan(tmp_path / "night.toml")
-    assert len([test for test in tests if not test.canary]) == 4
+    _, tests = plan_reader.read_plan(tmp_path / "night.toml")
+    assert len([test for test in tests if not test.canary]) == 5

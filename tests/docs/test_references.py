@@ -44,5 +44,5 @@ def test_a_reference_is_up_to_date(folder):
     stored = {page.name: page.read_text(encoding="utf-8") for page in folder.iterdir()}
     # In a new process, since click keeps the help option of whichever context a command was first used in.
     program = f"import json, {(name := update.GENERATED[folder].__name__)}; print(json.dumps({name}.pages()))"
-    generated = subprocess.check_output([sys.executable, "-c", program], cwd=update.DOCS)
+    generated = subprocess.check_output([sys.executable, "-c", program], cwd=update.DOCS.parent)
     assert json.loads(generated) == stored, "run: make docs PAGES=docs/reference"
