@@ -28,7 +28,7 @@ from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
-from ...judging.signatures import HEADLINE
+from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
