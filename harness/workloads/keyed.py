@@ -21,6 +21,7 @@ from ..errors import UsageError
 from ..generators import Answer, Completion, Context, Generator
 from ..support.random_streams import advance, draw, new_stream
 from .base import Operations
+from .lone_writes import with_lone_writes
 from .mix import QUIET_FACTOR, Leaning, Mix
 from .unusual_keyed import with_unusual_keyed
 
@@ -198,4 +199,7 @@ def keyed_operations(
 def keyed_mix(vocabulary: Vocabulary, sizes: Mapping[str, Any], mix: Mix, random: Random) -> Generator:
     """Return the operations of a mix. `sizes` are the keywords of `keyed_operations`."""
     usual = keyed_operations(vocabulary, **sizes, random=random, leans=mix.is_wide)
-    return with_unusual_keyed(usual, vocabulary, mix.takes, random) if mix.is_wide else usual
+    if not mix.is_wide:
+        return usual
+    varied = with_unusual_keyed(usual, vocabulary, mix.takes, random)
+    return with_lone_writes(varied, vocabulary, random) if mix.has_lone_writes else varied

@@ -5,6 +5,7 @@ what a generator draws needs a new version, and the old one stays for the runs t
 
     1   the usual operations on a few live keys, in fixed shares
     2   also unusual ones (`unusual.py`), in shares that vary, and with declared values (`values.py`)
+    3   also writes to keys of their own, which are then read (`lone_writes.py`)
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from ..support.random_streams import below
 if TYPE_CHECKING:
     from random import Random
 
-NEWEST = 2
+NEWEST = 3
 SPARSE_RATE = 20.0
 """A single run with at most so many operations a second is `sparse`."""
 
@@ -48,6 +49,10 @@ class Mix(Struct, frozen=True, forbid_unknown_fields=True):
     def is_wide(self) -> bool:
         """Whether it has unusual operations."""
         return self.version > 1
+
+    @property
+    def has_lone_writes(self) -> bool:
+        return self.version > 2
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,100 @@
+"""Gives some writes a key of their own, and reads that key once the write is acknowledged.
+
+On a busy key, a slow write overlaps other writes. If it is lost, it can be ordered just before one of those,
+and the history is still linearizable. Nothing can hide the loss of a key's only write.
+
+Writes are slow, and get lost, where a node is in trouble. So few operations become such a write while all is
+well, and many of those that a client sends after a timeout. While one of them hangs, the other clients send
+more too: a deposed leader's write is only lost when its successor has put another in its place.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..generators import Completion
+from ..generators.base import Wrapper
+from ..support.random_streams import fraction, new_stream
+from .unusual_keyed import FEW_VALUES_FROM, FEW_VALUES_KEYS, WRITES
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from ..generators import Answer, Context, Event, Generator, Invocation
+    from .keyed import Vocabulary
+
+USUAL_SHARE = 0.05
+"""The share of writes that get a key of their own."""
+SHARE_AFTER_TIMEOUT = 0.5
+"""The share of reads and writes that become such a write, if their client's last operation timed out."""
+SHARE_WHILE_ONE_HANGS, HANGS_AFTER_NS = 0.2, 200_000_000
+"""The same share, while such a write has been waiting for so long."""
+READ_BACK_SHARE = 0.5
+"""The share of reads that go to such a key while one is unread. The others may still find a stale value."""
+FIRST_KEY = FEW_VALUES_FROM + FEW_VALUES_KEYS
+
+
+class _Keys(NamedTuple):
+    """The keys with one write that are still to be looked after."""
+
+    under_way: tuple[Invocation, ...] = ()
+    unread: tuple[Any, ...] = ()
+
+    def has_hanging_write(self, now: int) -> bool:
+        return any(sent.f in WRITES and now - sent.time > HANGS_AFTER_NS for sent in self.under_way)
+
+
+@dataclass(frozen=True, slots=True)
+class _LoneWrites(Wrapper):
+    vocabulary: Vocabulary
+    seed: int
+    issued: int
+    keys: _Keys
+    timed_out: frozenset[int]
+    """The processes that have replaced one that timed out, and have sent nothing yet."""
+
+    def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
+        vocabulary, keys, timed_out = self.vocabulary, self.keys, self.timed_out
+        chance, is_read = fraction(self.seed, self.issued), invocation.f == vocabulary.read
+        if invocation.process in timed_out:
+            share, timed_out = SHARE_AFTER_TIMEOUT, timed_out - {invocation.process}
+        elif keys.has_hanging_write(invocation.time):
+            share = SHARE_WHILE_ONE_HANGS
+        else:
+            share = 0.0 if is_read else USUAL_SHARE
+        if chance < share and (is_read or invocation.f in WRITES):
+            key = vocabulary.key(FIRST_KEY + self.issued)
+            write = next(kind.f for kind in vocabulary.kinds if kind.f in WRITES)
+            invocation = invocation._replace(f=write, key=key, value=vocabulary.fresh(self.issued))
+            keys = _Keys((*keys.under_way, invocation), keys.unread)
+        elif is_read and keys.unread and chance < READ_BACK_SHARE:
+            invocation = invocation._replace(key=keys.unread[0])
+            keys = _Keys((*keys.under_way, invocation), keys.unread[1:])
+        return invocation, _LoneWrites(inner, vocabulary, self.seed, self.issued + 1, keys, timed_out)
+
+    def update(self, context: Context, event: Event) -> Generator:
+        updated = self.around(self.inner.update(context, event))
+        if not isinstance(event, Completion):
+            return updated
+        invocation, keys = event.invocation, self.keys
+        if event.type == "info":
+            successor = invocation.process + len(context.processes)
+            updated = replace(updated, timed_out=self.timed_out | {successor})
+        others = tuple(sent for sent in keys.under_way if sent.key != invocation.key)
+        if len(others) < len(keys.under_way):
+            is_unread = event.type == "ok" if invocation.f in WRITES else event.type != "ok"
+            unread = (*keys.unread, invocation.key) if is_unread else keys.unread
+            updated = replace(updated, keys=_Keys(others, unread))
+        return updated
+
+    def around(self, inner: Generator) -> _LoneWrites:
+        # `dataclasses.replace` would slow every simulated operation down.
+        if inner is self.inner:
+            return self
+        return _LoneWrites(inner, self.vocabulary, self.seed, self.issued, self.keys, self.timed_out)
+
+
+def with_lone_writes(generator: Generator, vocabulary: Vocabulary, random: Random) -> Generator:
+    """Return the operations of `generator`, of which some reads and writes go to keys with one write."""
+    return _LoneWrites(generator, vocabulary, new_stream(random), 0, _Keys(), frozenset())
