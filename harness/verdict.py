@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 
 KINDS = {
+    "ADMIN": "a node confirmed a change of members or shards that was not made",
     "AGR": "agreement: two different values were chosen",
     "ASSERT": "an assertion inside a node failed",
     "ATOM": "atomic commitment: participants decided differently, or against a vote",
@@ -38,6 +39,7 @@ KINDS = {
     "CRASH": "a node exited unexpectedly",
     "DUP": "an effect that happened twice",
     "ES": "election safety: two leaders in one term",
+    "GROWTH": "a log grew beyond the limit that the system claims",
     "IDLE": "a worker that took no more jobs after the faults",
     "ISO": "transaction isolation was violated",
     "LC": "leader completeness: a committed entry was lost",

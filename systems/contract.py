@@ -164,6 +164,12 @@ class BaseNode(ABC):
     Subclasses take exactly these arguments, so that any driver can build any node.
     """
 
+    has_original_disk = False
+    """Whether the node is known never to have lost its disk. A driver sets this before `Started`.
+
+    An empty log alone can't tell the first start of a cluster from that of a replaced machine.
+    """
+
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         """Store this member and the list of all members, which includes it and has a fixed order."""
         self.me = me
@@ -171,9 +177,9 @@ class BaseNode(ABC):
         self.settings = me.settings
         self.members = tuple(members)
         self.peers = tuple(
-            each.name
-            for each in members
-            if (each.role, each.group) == (me.role, me.group) and each.name != me.name
+            member.name
+            for member in members
+            if (member.role, member.group) == (me.role, me.group) and member.name != me.name
         )
         """The other members of this node's role and group."""
 

@@ -11,7 +11,7 @@ import math
 from typing import TYPE_CHECKING, Any, NoReturn
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from .contract import Json
 
@@ -63,3 +63,18 @@ def reread(text: str) -> Json:
 def frozen(value: Json) -> Json:
     """Return a copy of a value, made by a JSON round trip."""
     return reread(encode(value))
+
+
+MAX_BATCH_BYTES = 1 << 20
+"""Far less than a peer accepts on one line, and little enough not to hold up the heartbeats behind it."""
+
+
+def first_batch(values: Sequence[Json]) -> list[Json]:
+    """Return as many of the first values as fit into `MAX_BATCH_BYTES`, but at least one if there is any."""
+    if len(values) > 1:
+        size = 0
+        for count, value in enumerate(values):
+            size += len(encode(value))
+            if count and size > MAX_BATCH_BYTES:
+                return list(values[:count])
+    return list(values)

@@ -21,15 +21,19 @@ no separate code. During replay, answers are not sent but cached for clients tha
 this handler or an earlier one. `after=record` waits for an earlier record, `after=None` for nothing. Timers
 never wait.
 
+*The log is compacted on request.* If the system has the setting `compact_after`, then after so many records
+the log is replaced by those that `compact_state` returns, and by the cached answers.
+
 `Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.
 """
 
 from __future__ import annotations
 
+from functools import cache
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import contract
+from . import contract, log_length
 from .contract import (
     SECOND,
     CancelTimer,
@@ -74,15 +78,15 @@ class Request(NamedTuple):
     type: str
 
 
-class _Asked:
-    """A client's newest request: the number of unanswered copies, and the cached answer."""
+class _LatestRequest:
+    """A client's newest request: the number of its copies that are unanswered, and the cached answer."""
 
-    __slots__ = ("answer", "msg_id", "open")
+    __slots__ = ("answer", "msg_id", "unanswered")
 
-    def __init__(self, msg_id: int) -> None:
+    def __init__(self, msg_id: int, unanswered: int = 1, answer: Body | None = None) -> None:
         self.msg_id = msg_id
-        self.open = 1
-        self.answer: Body | None = None
+        self.unanswered = unanswered
+        self.answer = answer
 
 
 ADMINISTRATOR = "admin"
@@ -109,13 +113,15 @@ class Node(contract.BaseNode):
         self.dropped: dict[str, int] = {}
         """The number of dropped peer messages, by type."""
         self._replaying = False
-        self._incarnation = self._ids = 0
-        self._names = frozenset(each.name for each in members)
+        self._incarnation = self._ids_issued = 0
+        self._member_names = frozenset(member.name for member in members)
         self._of_role: dict[tuple[str, str | None], tuple[Sequence[Member], tuple[str, ...]]] = {}
         self._timers: dict[str, tuple[Callable[..., None], tuple[Any, ...]]] = {}
-        self._asked: dict[str, _Asked] = {}
-        table = handlers_of(type(self))
-        self._on, self._serve, self._wrote = table["on_"], table["serve_"], table["wrote_"]
+        self._latest_requests: dict[str, _LatestRequest] = {}
+        self._compaction_threshold: int | None = self.settings.get("compact_after")
+        self._records_in_log = self._records_at_last_step = self._records_after_compaction = 0
+        handlers = handlers_of(type(self))
+        self._on, self._serve, self._wrote = handlers["on_"], handlers["serve_"], handlers["wrote_"]
         self._effects_of_setup = self.effects
         self.setup()
         if self.newest is not None:
@@ -155,6 +161,15 @@ class Node(contract.BaseNode):
         """Return the records to replay: the complete ones. No effect depends on a torn, unsynced record."""
         return started.records
 
+    def compact_state(self) -> Sequence[tuple[str, Mapping[str, Json]]] | None:
+        """Return a few records, each a type and its fields, from which a restart gets the durable state.
+
+        They replace the log after `compact_after` records, if the system has that setting. This is also the
+        time to forget what is no longer needed. If you return None, the log is kept. It is also kept in a
+        subclass that changes the `wrote_` methods but not this one, which would lose the subclass's state.
+        """
+        return None
+
     # Actions for handlers to call.
 
     @property
@@ -167,7 +182,9 @@ class Node(contract.BaseNode):
         members, names = self._of_role.get((role, group), (None, ()))
         if members is not self.members:  # a node may replace its members
             members = tuple(self.members)
-            names = tuple(each.name for each in members if each.role == role and group in (None, each.group))
+            names = tuple(
+                member.name for member in members if member.role == role and group in (None, member.group)
+            )
             self._of_role[role, group] = members, names
         return names
 
@@ -181,14 +198,15 @@ class Node(contract.BaseNode):
         if type(dest) is str:
             self.effects.append(_new(Send, (dest, body, wait)))
         else:
-            for each in dest:
-                self.effects.append(_new(Send, (each, body, wait)))
+            for recipient in dest:
+                self.effects.append(_new(Send, (recipient, body, wait)))
 
     def answer(
         self, request: Sequence[Json], /, *, after: int | _Newest | None = NEWEST, **fields: Json
     ) -> None:
         """Answer a request with its result."""
-        self.reply(request, body_of(f"{request[2]}_ok", fields), after=after)
+        _, _, kind = request
+        self.reply(request, body_of(f"{kind}_ok", fields), after=after)
 
     def refuse(
         self,
@@ -219,22 +237,22 @@ class Node(contract.BaseNode):
             ContractError: the request was already answered.
         """
         client, msg_id, _ = request
-        asked = self._asked.get(client)
-        if self._replaying or asked is None or msg_id > asked.msg_id:
-            if asked is None or msg_id > asked.msg_id:
-                asked = self._asked[client] = _Asked(msg_id)
-            if msg_id == asked.msg_id:
-                asked.answer, asked.open = body, 0
+        latest = self._latest_requests.get(client)
+        if self._replaying or latest is None or msg_id > latest.msg_id:
+            if latest is None or msg_id > latest.msg_id:
+                latest = self._latest_requests[client] = _LatestRequest(msg_id)
+            if msg_id == latest.msg_id:
+                latest.answer, latest.unanswered = body, 0
             return
-        if msg_id == asked.msg_id:
-            if not asked.open:
-                if asked.answer is not None or not self.once:
+        if msg_id == latest.msg_id:
+            if not latest.unanswered:
+                if latest.answer is not None or not self.once:
                     raise ContractError(f"{self.name} answers request {list(request)} twice")
-                asked.answer = body  # the client was told to retry, and may come back
+                latest.answer = body  # the client was told to retry, and may come back
                 return
-            asked.open -= 1
+            latest.unanswered -= 1
             # "Try again" is not cached, so that the client's retry is served.
-            asked.answer = body if body.get("code") != TEMPORARILY_UNAVAILABLE else None
+            latest.answer = body if body.get("code") != TEMPORARILY_UNAVAILABLE else None
         self.effects.append(_new(Reply, (client, msg_id, body, self._wait(after))))
 
     def note(self, kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json) -> None:
@@ -256,6 +274,7 @@ class Node(contract.BaseNode):
         record = encode(body_of(kind, fields))
         number = self.newest = 0 if self.newest is None else self.newest + 1
         self.effects.append(_new(Persist, (number, kind, record)))
+        self._records_in_log += 1
         self._take(reread(record))
         return number
 
@@ -268,12 +287,13 @@ class Node(contract.BaseNode):
         texts = [encode(body_of(kind, dict(fields))) for kind, fields in (*incarnation, *records)]
         number = self.newest = 0 if self.newest is None else self.newest + 1
         self.effects.append(Replace(number, texts))
+        self._records_in_log = self._records_after_compaction = len(texts)
         return number
 
     def start_over(self, records: Sequence[tuple[str, Mapping[str, Json]]]) -> int:
         """Reset the state and adopt another node's log. Return the number of the write."""
         number = self.replace_log(records)
-        self._asked.clear()
+        self._latest_requests.clear()
         self.setup()
         self._replay([reread(encode(body_of(kind, dict(fields)))) for kind, fields in records])
         return number
@@ -292,14 +312,22 @@ class Node(contract.BaseNode):
 
     def new_id(self) -> str:
         """Return an id that is unique across all nodes and restarts."""
-        if not self._ids:
+        if not self._ids_issued:
             self.persist("life", number=self._incarnation + 1)
-        self._ids += 1
-        return f"{self.name}.{self._incarnation}.{self._ids}"
+        self._ids_issued += 1
+        return f"{self.name}.{self._incarnation}.{self._ids_issued}"
 
     def wrote_life(self, number: int) -> None:
         """Count the incarnations that issued ids. An id leaves the node only after this record is durable."""
         self._incarnation = number
+
+    def wrote_cached_answers(self, answers: list[tuple[str, int, Body | None]]) -> None:
+        """Restore the newest request of each client, which the records before a compaction had told."""
+        for client, msg_id, answer in answers:
+            # A request that another record names is still being served, unless it has an answer.
+            latest = self._latest_requests.get(client)
+            if latest is None or latest.msg_id < msg_id or answer is not None:
+                self._latest_requests[client] = _LatestRequest(msg_id, 0, answer)
 
     def _wait(self, after: int | _Newest | None) -> int | None:
         if after is NEWEST:
@@ -317,26 +345,41 @@ class Node(contract.BaseNode):
         kind = type(event)
         if kind is Received:
             src, body = event  # type: ignore[misc]  # it is a message
-            if src not in self._names:
+            if src not in self._member_names:
                 self.receive_request(src, body)
             else:
-                found = self._on.get(body["type"])
-                fields = None if found is None else found.read(body)
+                handler = self._on.get(body["type"])
+                fields = None if handler is None else handler.read(body)
                 if fields is None:
-                    self._drop(src, body, found)
+                    self._drop(src, body, handler)
                 else:
                     self.before_message(src, body)
-                    found.call(self, src, *fields)  # type: ignore[union-attr]  # with fields there is a handler
+                    handler.call(self, src, *fields)  # type: ignore[union-attr]  # with fields there is a handler
         elif kind is Persisted:
             self.synced(event.id)  # type: ignore[union-attr]  # it is a record's number
         elif kind is TimerFired:
-            handler, args = self._timers.pop(event.name)  # type: ignore[union-attr]  # it is a timer
-            handler(*args)
+            callback, args = self._timers.pop(event.name)  # type: ignore[union-attr]  # it is a timer
+            callback(*args)
         else:
             assert isinstance(event, Started)
             self._recover(event)
         self.end_step()
+        if self._records_in_log != self._records_at_last_step and type(self._compaction_threshold) is int:
+            self._keep_log_short(self._compaction_threshold)
         return self.effects
+
+    def _keep_log_short(self, threshold: int) -> None:
+        """Compact the log if that is due. Only between two steps does the state match the records."""
+        is_due = self._records_in_log - self._records_after_compaction >= threshold
+        if is_due and compacts_its_log(self.__class__) and (records := self.compact_state()) is not None:
+            answers = [
+                (client, latest.msg_id, latest.answer) for client, latest in self._latest_requests.items()
+            ]
+            cached = [("cached_answers", {"answers": answers})] if self.once and answers else []
+            self.replace_log([*records, *cached])
+        if log_length.is_worth_a_note(self._records_at_last_step, self._records_in_log, threshold):
+            self.note(log_length.NOTE, after=None, length=self._records_in_log, threshold=threshold)
+        self._records_at_last_step = self._records_in_log
 
     def _drop(self, src: str, body: Body, handler: Handler | None) -> None:
         """Count a message that matches no handler, and note the first of each type."""
@@ -351,32 +394,32 @@ class Node(contract.BaseNode):
         if "msg_id" not in body:
             return  # the client expects no answer
         request = _new(Request, (client, body["msg_id"], body["type"]))
-        asked = self._asked.get(client)
-        if asked is None or request.msg_id > asked.msg_id:
-            self._asked[client] = _Asked(request.msg_id)
-        elif request.msg_id < asked.msg_id:
+        latest = self._latest_requests.get(client)
+        if latest is None or request.msg_id > latest.msg_id:
+            self._latest_requests[client] = _LatestRequest(request.msg_id)
+        elif request.msg_id < latest.msg_id:
             return  # the client has abandoned it and sent a newer request
-        elif not self.once or not (asked.open or asked.answer):
-            asked.open += 1
+        elif not self.once or not (latest.unanswered or latest.answer):
+            latest.unanswered += 1
         else:
-            if asked.answer and self.may_answer():
-                self.effects.append(Reply(client, request.msg_id, asked.answer, self.newest))
+            if latest.answer and self.may_answer():
+                self.effects.append(Reply(client, request.msg_id, latest.answer, self.newest))
             return
         if request.type in self.administration and not client.startswith(ADMINISTRATOR):
             self.refuse(request, NOT_SUPPORTED, f"{request.type} is for administrators", after=None)
             return
         operation = dict(body)
         del operation["msg_id"]
-        found = self._serve.get(request.type)
-        if found is None:
+        handler = self._serve.get(request.type)
+        if handler is None:
             self.serve_any(request, operation)
             return
-        fields = found.read(operation)
-        wrong = found.fields.explain(operation) if fields is None else found.fields.misfit(operation)
-        if fields is None or wrong:
-            self.malformed(request, f"{request.type} {wrong}")
+        fields = handler.read(operation)
+        mismatch = handler.fields.explain(operation) if fields is None else handler.fields.misfit(operation)
+        if fields is None or mismatch:
+            self.malformed(request, f"{request.type} {mismatch}")
             return
-        found.call(self, request, *fields)
+        handler.call(self, request, *fields)
 
     def malformed(self, request: Request, why: str) -> None:
         """Refuse a request whose fields don't match its handler."""
@@ -385,6 +428,7 @@ class Node(contract.BaseNode):
     def _recover(self, event: Started) -> None:
         self.effects, self._effects_of_setup = self._effects_of_setup, []
         self.random = Random(f"{event.seed} {self.name}")
+        self._records_in_log = len(event.records)
         self._replay(self.surviving(event))
         self.started()
 
@@ -393,22 +437,33 @@ class Node(contract.BaseNode):
         self._replaying = True
         for record in records:
             # The client may retry the record's request, which must not be served a second time.
-            request = record.get("request")
-            asked = None if request is None else self._asked.get(request[0])
-            if request is not None and (asked is None or request[1] > asked.msg_id):
-                self._asked[request[0]] = _Asked(request[1])
+            if (request := record.get("request")) is not None:
+                client, msg_id, *_ = request
+                if client not in self._latest_requests or msg_id > self._latest_requests[client].msg_id:
+                    self._latest_requests[client] = _LatestRequest(msg_id)
             self._take(record)
         self._replaying = False
 
     def _take(self, record: Mapping[str, Json]) -> None:
-        found = self._wrote.get(record["type"])
-        fields = None if found is None else found.read(record)
+        handler = self._wrote.get(record["type"])
+        fields = None if handler is None else handler.read(record)
         if fields is None:
-            wrong = "has no handler" if found is None else found.fields.explain(record)
+            mismatch = "has no handler" if handler is None else handler.fields.explain(record)
             raise ContractError(
-                f"the record {record['type']!r} of {self.name} {wrong} (wrote_{record['type']})"
+                f"the record {record['type']!r} of {self.name} {mismatch} (wrote_{record['type']})"
             )
-        found.call(self, *fields)  # type: ignore[union-attr]  # with fields there is a handler
+        handler.call(self, *fields)  # type: ignore[union-attr]  # with fields there is a handler
+
+
+@cache
+def compacts_its_log(node: type) -> bool:
+    """Return whether a class has a `compact_state` that was written for its present record handlers."""
+    for ancestor in node.__mro__:
+        if "compact_state" in vars(ancestor):
+            return ancestor is not Node
+        if any(name.startswith("wrote_") for name in vars(ancestor)):
+            break
+    return False
 
 
 def serves_clients(node: type[contract.BaseNode]) -> bool:

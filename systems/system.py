@@ -130,6 +130,12 @@ class System:
     """Seconds within which it claims to serve again after a fault began or ended."""
     tolerates_outsiders: ClassVar[bool] = False
     """Whether a quorum keeps serving while it receives messages from members that it can't reach."""
+    redirects_clients: ClassVar[bool] = False
+    """Whether followers only name their leader. Then it need not serve while clients can't reach a member
+    that may lead."""
+    bounded_log: ClassVar[bool] = False
+    """Whether it claims that no node's log grows beyond three times the setting `compact_after`, plus 100
+    records. A subclass with other `roles` or `settings` doesn't inherit the claim."""
     leaders: ClassVar[Mapping[str, Leader]] = {}
     """The elected positions in a group, such as `{"leader": Leader(...)}`. Faults can target them."""
     one_leader_per_term: ClassVar[bool | None] = None
@@ -162,6 +168,8 @@ class System:
 
     def __init_subclass__(cls) -> None:
         roles = vars(cls).get("roles")
+        if vars(cls).keys() & {"roles", "settings"} and "bounded_log" not in vars(cls):
+            cls.bounded_log = False
         for role in roles.values() if isinstance(roles, dict) else ():
             node = getattr(role, "node", None)
             if isinstance(node, type) and issubclass(node, External):

@@ -16,6 +16,8 @@ from .errors import MALFORMED_REQUEST, PRECONDITION_FAILED, error_body
 from .key_value import KeyValueMachine, KeyValueRequests, canonical
 
 ACTIONS = ("r", "w", "append", "add")
+MAX_TERM = 1e307
+"""The sum of larger numbers may be infinite, which JSON can't hold."""
 
 
 def act(f: str, value: Json, argument: Json) -> tuple[Json, Json]:
@@ -90,7 +92,8 @@ def fits(f: str, found: Json, argument: Json) -> bool:
     """Return whether one step of a transaction, such as "append", can be applied to the value `found`."""
     if f == "append":
         return found is None or isinstance(found, list)
-    return f != "add" or all(isinstance(each, (int, float)) for each in (found or 0, argument))
+    terms = (found or 0, argument)
+    return f != "add" or all(isinstance(term, (int, float)) and abs(term) <= MAX_TERM for term in terms)
 
 
 class TransactionalRequests(KeyValueRequests):

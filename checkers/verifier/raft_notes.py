@@ -210,7 +210,7 @@ def _lost_entry(notes: Sequence[NodeNote], budget: Budget) -> str | None:
     log: dict[int, tuple[str, int]] = {}
     node, end = None, 0
     for note, following in zip_longest(notes, notes[1:]):
-        if note.node != node:
+        if note.node != node or note.fields.get("new_disk") is True:
             node, log, end = note.node, {}, 0
         stated = _stated(note, following)
         if stated is None:

@@ -15,8 +15,11 @@ from splitbrain.checkers.isolation.predicates import names as predicates
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.cli.lists import CONSISTENCY_MODELS
 from splitbrain.faults.base import parameters
+from splitbrain.judging import administration, log_growth
+from splitbrain.judging.rules.thresholds import PATIENCE_FACTOR
 from splitbrain.plugins import registry
 from splitbrain.servers.faults.lookup import faults_of_servers
+from splitbrain.spec.resolve import CONSISTENCY
 from splitbrain.spec.workload_options import defaults_of
 from splitbrain.workloads import values
 
@@ -75,6 +78,7 @@ def _systems() -> str:
         sections += [
             f"## {name}",
             from_docstring(sys.modules[home].__doc__),
+            _claims(system),
             f"![The messages of a run without faults](../../systems/{name}.svg)",
             f"Source: {source_link(home)}",
         ]
@@ -86,11 +90,40 @@ def _systems() -> str:
             planted on purpose: each removes one rule of the protocol. `splitbrain bugs SYSTEM` lists them,
             and `--bug NAME` switches one on."""
         ),
+        paragraph(
+            f"""Each section ends with what its runs check. A system that takes longer to serve again
+            than it claims makes a run UNKNOWN. A simulated run is INVALID once an outage has lasted
+            {PATIENCE_FACTOR} times as long, unless links are slow or lossy, or members are being changed."""
+        ),
         table(
             ("system", "what it is"), [(f"[{name}](#{name})", each.summary) for name, each in systems.items()]
         ),
         *sections,
     )
+
+
+def _claims(system: Any) -> str:
+    """Return what a system claims, from the attributes that the judge reads."""
+    properties = [
+        name if name in CONSISTENCY else registry.find("promises", name, beside=system).value.name
+        for name in system.promises
+    ]
+    if system.membership or system.placement:
+        properties.append(administration.CHECK)
+    if system.bounded_log:
+        properties.append(log_growth.CHECK)
+    exceptions = []
+    if "partition" in system.tolerates and not system.tolerates_outsiders:
+        exceptions.append("a node is only partly cut off")
+    if system.redirects_clients:
+        exceptions.append("clients can't reach a node that may lead")
+    unless = f", unless {' or '.join(exceptions)}" if exceptions else ""
+    rows = [
+        ("properties", ", ".join(f"`{name}`" for name in properties)),
+        ("under the faults", ", ".join(f"`{name}`" for name in system.tolerates)),
+        ("serves again", f"within {system.recovery:g} s if enough nodes are up and connected{unless}"),
+    ]
+    return table(("claim", "what is checked"), rows)
 
 
 def _databases() -> str:

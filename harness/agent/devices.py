@@ -11,7 +11,7 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.runtime.log import PENDING, cut, materialise
+from splitbrain.systems.runtime.log import DISK_REPLACED, PENDING, cut, materialise
 
 from .clock.process_clocks import Clock, Clocks
 from .disk.mounts import Disk, enter_mount_namespace
@@ -168,6 +168,8 @@ class NodeDevices:
         if how == "wipe":
             for path in (*paths, folder / PENDING):
                 path.unlink(missing_ok=True)
+            if lines:
+                self._folder.with_name(DISK_REPLACED).touch()
             return {"records": lines, "spoiled": lines}
         draw = random.Random(seed)
         sizes = [path.stat().st_size for path in paths]

@@ -126,6 +126,12 @@ def attempts(
         yield HostileAttempt("client", hello + said({"type": "\ud800", "msg_id": 1}))  # a lone surrogate
         yield HostileAttempt("client", hello + said(*flood))
         yield HostileAttempt("client", hello + b"x" * (MAX_LINE_BYTES + 1))
+        for place, body in enumerate(bodies):
+            if body.get("msg_id", 1) < 1:  # after a higher number, a node would ignore it as a late copy
+                other = f"{me}-{place}"
+                yield HostileAttempt(
+                    "client", _hello(credential(secret, other), other) + said(body, me=other)
+                )
 
 
 def _hello(token: str, src: str) -> bytes:

@@ -152,13 +152,15 @@ class Performer:
 class Ask:
     """An entry of an `Injection`: a request that is retried until the cluster confirms it.
 
-    The node with `role` is asked first. The request is done once a node replies with the type `answered`.
-    Outcome: {"answer": the last body or null, "node": its sender, "attempts": n}.
+    The node `first` is asked first, or else the one with `role`. The request is done once a node replies with
+    the type `answered`. Outcome: {"answer": the last body or null, "node": its sender, "attempts": n}, and
+    after such a reply "asked_at" and "answered_at": when the first attempt began, and the last one ended.
     """
 
     role: str
     body: Mapping[str, Any]
     answered: str
+    first: str | None = None
 
 
 Candidates: TypeAlias = Callable[[str], Sequence[str]]
@@ -186,7 +188,8 @@ class Inquiry:
         self.wake: int | None = now
         """When `advance` has something to do; None while an answer is awaited, and when it is over."""
         self.over = False
-        self._hint: Any = None
+        self._began = now
+        self._hint: Any = ask.first
         self._tried: set[str] = set()
         self._outcome: dict[str, Any] = {"answer": None, "node": None, "attempts": 0}
 
@@ -232,6 +235,7 @@ class Inquiry:
         elif not isinstance(answer, Mapping):
             self.wake = now
         elif answer.get("type") == self._ask.answered:
+            self._outcome.update(asked_at=self._began, answered_at=now)
             self._finish(None, now)
         else:
             self._hint = answer.get("leader") if answer.get("code") == UNAVAILABLE else node

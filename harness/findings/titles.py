@@ -34,6 +34,7 @@ MAX_MESSAGE_CHARACTERS = 70
 _MODULES = re.compile(r"^([a-z_]+\.)+(?=[A-Z])")
 """What stands before the name of an exception."""
 BY_KIND = {
+    "ADMIN": "confirmed change was not made",
     "AGR": "nodes decided on different values",
     "ASSERT": "failed assertion",
     "ATOM": "transaction not atomic",
@@ -46,6 +47,7 @@ BY_KIND = {
     "CRASH": "crash",
     "DUP": "duplicate effect",
     "ES": "two leaders in one term",
+    "GROWTH": "log is not compacted",
     "IDLE": "worker takes no more jobs",
     "ISO": "isolation anomaly",
     "LC": "committed entry lost",

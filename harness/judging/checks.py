@@ -23,7 +23,9 @@ from ..plugins import registry
 from ..spec.reach import Reach
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved
 from ..verdict import Cause
+from .administration import check_administration
 from .elections import check_elections
+from .log_growth import check_log_growth
 from .rules.exits import crash
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
@@ -97,6 +99,8 @@ def check_run(
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
         results.append(_promise(Assertions(), run, certain=recorded.certain))
     results += check_elections(resolved.system, recorded.members, recorded.notes)
+    results += check_administration(run, recorded.records)
+    results += check_log_growth(resolved.system, run)
     results.append(_crashes(recorded.exits, recorded.excused))
     return [*results, *_liveness(resolved, recorded)]
 

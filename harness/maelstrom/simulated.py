@@ -71,7 +71,7 @@ class MaelstromNode(Service):
             del own["type"]
             own.update(zip(["type"], body[TYPE], strict=False))
         message = Message(body.get(SOURCE, sender), self.name, own)
-        if sender in self._names or sender in SERVICES:
+        if sender in self._member_names or sender in SERVICES:
             self._conversation.receive(self._conversation.line(message))
         else:
             self._conversation.request(message)
@@ -107,7 +107,7 @@ class MaelstromNode(Service):
             body |= {"type": "message", TYPE: [body["type"]] if "type" in body else []}
         if message.src != self.name and not is_client(dest):
             body[SOURCE] = message.src
-        if dest in self._names:
+        if dest in self._member_names:
             self.process.send(dest, body)
         elif dest in SERVICES or is_client(dest):
             self.effects.append(Reply(dest, body.get("in_reply_to"), body, self.awaited_record()))  # type: ignore[arg-type]  # it may be anything

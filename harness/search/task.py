@@ -31,6 +31,7 @@ from ..verdict import Cause
 from .extent import has_telling_states, states_of
 from .generate.cases import draw
 from .generate.chases import draw_chase, has_chase
+from .generate.extra_cases import extra_cases
 from .generate.space import Limits, Space, Vocabulary, open_space
 
 if TYPE_CHECKING:
@@ -78,19 +79,16 @@ class Task:
         number: int,
         case: RunSpec,
     ) -> RunResult:
-        """Run a case as the run with this number, and then the chase of that seed, if it has one.
+        """Run a case as the run with this number, and then the chase and the extra cases of that seed.
 
-        A chase only adds a chance to find a violation. Without one, the result is that of the first case.
+        Those only add a chance to find a violation. Without one, the result is that of the first case.
 
         A run in which a step hung has the verdict `FAILED`.
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
             run = replace(self._result(space, case, patterns, covered=covered), seed=number)
-            if run.verdict == "invalid" or not has_chase(space, number):
-                return run
-            chase = self._result(space, draw_chase(space, number), patterns)
-            return replace(chase, chased=True) if chase.verdict == "invalid" else run
+            return run if run.verdict == "invalid" else self._other_violation(space, patterns, number) or run
         except StuckError as error:
             return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
         except (UsageError, UndecidedError, HarnessError, MemoryError):
@@ -123,10 +121,27 @@ class Task:
                     return replace(other, without=(*need, *other.without))
         return run
 
+    def _other_violation(
+        self, space: Space, patterns: Mapping[str, NotePattern], seed: int
+    ) -> RunResult | None:
+        """Return the first invalid result among a seed's further cases."""
+        if has_chase(space, seed):
+            chase = self._result(space, draw_chase(space, seed), patterns)
+            if chase.verdict == "invalid":
+                return replace(chase, chased=True)
+        for number, case in enumerate(extra_cases(space, seed)):
+            run = self._result(space, case, patterns)
+            if run.verdict == "invalid":
+                return replace(run, extra_case=number)
+        return None
+
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
     """Return the case that gave a result."""
-    case = (draw_chase if run.chased else draw)(space, run.seed)
+    if run.extra_case is None:
+        case = (draw_chase if run.chased else draw)(space, run.seed)
+    else:
+        case = extra_cases(space, run.seed)[run.extra_case]
     return without_faults(case, run.without) if run.without else case
 
 

@@ -219,7 +219,7 @@ def check_limits(spec: RunSpec, duration: float | None = None) -> None:
 def is_quick(case: RunSpec) -> bool:
     """Return whether nothing but planned faults and crash points can have kept a system from serving."""
     network, disk = case.environment.network, case.environment.disk
-    slowest = max(network.latency + network.spread + network.tail_latency, disk.sync + disk.spread)
+    slowest = max(network.longest_latency, disk.sync + disk.spread)
     is_reliable = not network.loss and not network.adversary
     return slowest <= MAX_QUICK_LATENCY_NS and is_reliable and not _has_slow_overrides(case)
 

@@ -9,6 +9,7 @@ The fields of a line in a campaign's `runs.jsonl`, or in `explored.jsonl` (`run_
     system, backend, workload, faults, seed, bugs, revision, started
                            what was run
     chased                 true for the seed's additional case, whose faults follow the serving node
+    extra_case             the number of the seed's small additional case, if the result is of such a case
     verdict                `valid`, `invalid`, `unknown`, or `failed` if it could not run
     kinds, findings, reason, causes
                            what was found and to which finding it belongs, or why the run is unknown

@@ -100,6 +100,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Whether this is the result of its seed's second case, a chase (`search/generate/chases.py`)."""
     without: tuple[str, ...] = ()
     """The groups of faults that were taken out of its seed's case, to see past a known finding."""
+    extra_case: int | None = None
+    """Which of its seed's extra cases gave this result, if one did (`search/generate/extra_cases.py`)."""
     nodes: int = 0
     states: tuple[int, ...] = ()
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""

@@ -7,7 +7,7 @@ value that a client has read.
 Replaying the log restores both the state and the cached answers, so a client that retries gets the same
 answer without a second effect.
 
-The log is never compacted, since test runs are short.
+When the log has grown long, a snapshot of the map takes its place.
 """
 
 from __future__ import annotations
@@ -38,3 +38,10 @@ class KvNode(Node):
         """Apply an operation, and answer it when it is durable."""
         self.note("applied", f=operation["type"], after=None)
         self.reply(request, self.machine.apply(operation))
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
+        """Keep the map, and none of the operations that led to it."""
+        return [("snapshot", {"values": self.machine.snapshot()})]
+
+    def wrote_snapshot(self, values: dict[str, Json]) -> None:
+        self.machine.restore(values)

@@ -14,12 +14,14 @@ class KvSystem(System):
     roles = {"server": Role(KvNode, fixed=True)}
     workloads = ("kv", "register")
     takes = "all"
+    settings = {"compact_after": 1000}
+    bounded_log = True
     recovery = 2.0
     progress = (NotePattern("applied"),)
     milestones = {
         "write": NotePattern("applied"),
         "torn record": NotePattern("started", {"torn": True}),
     }
-    variations = {"attempt_timeout": (0.05, 0.1, 1.5)}
+    variations = {"attempt_timeout": (0.05, 0.1, 1.5), "compact_after": (5, 40)}
     tolerates = ("kill", "pause", "power-cut", "slow-disk")
     bugs = tuple(BUGS)

@@ -116,7 +116,7 @@ class Library(Node, External):
         """Dispatch an event, with this node's clocks, randomness and files in place of the real ones."""
         if (
             type(event) is Received
-            and event.src in self._names
+            and event.src in self._member_names
             and (BYTES in event.body or HEADER in event.body)
         ):
             event = Received(event.src, {"type": "library_bytes", "body": event.body})

@@ -28,11 +28,11 @@ class Server(Node):
     def on_request(self, src: str, request: Request, key: Json, value: Json) -> None:
         """Carry out a new request; one that comes again gets the result that it had."""
         client, number, _ = request
-        newest, _ = self.results.get(client, (0, None))
-        if number > newest:
+        if client not in self.results or number > self.results[client][0]:
             self.persist("executed", request=request, key=key, value=value)
-        if number >= newest:
-            self.send(src, "result", request=request, value=self.results[client][1])
+        newest, result = self.results[client]
+        if number == newest:
+            self.send(src, "result", request=request, value=result)
 
     def wrote_executed(self, request: Request, key: Json, value: Json) -> None:
         client, number, _ = request

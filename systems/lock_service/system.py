@@ -47,6 +47,7 @@ class LockService(RaftSystem):
     }
     recovery = 4.0
     tolerates_outsiders = False
+    redirects_clients = False  # any worker serves them
     tolerates = (*System.tolerates, "reorder", "clock-skew", "clock-jump")
     membership = False
     promises = (*RaftSystem.promises, "mutual-exclusion")

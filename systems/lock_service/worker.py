@@ -121,7 +121,7 @@ class Worker(Node):
         machine, self.answers = KeyValueMachine(), dict(content.get("answers", {}))
         machine.restore(content.get("values", {}))
         for (client, msg_id, _), operation in self.jobs[file].items():
-            if self.answers.get(client, [0])[0] < msg_id:
+            if client not in self.answers or self.answers[client][0] < msg_id:
                 self.answers[client] = [msg_id, machine.apply(operation)]
         self.go_on("store", content={"values": machine.snapshot(), "answers": self.answers})
 
@@ -133,8 +133,8 @@ class Worker(Node):
         """Answer the operations that were stored. Later ones wait for the next turn."""
         file = next(iter(self.jobs))
         for request, operation in self.jobs.pop(file).items():
-            msg_id, answer = self.answers.get(request.client, (0, {}))
-            if msg_id >= request.msg_id:
+            msg_id, answer = self.answers.get(request.client, (None, {}))
+            if msg_id is not None and msg_id >= request.msg_id:
                 self.reply(request, answer)
             else:
                 self.jobs.setdefault(file, {})[request] = operation

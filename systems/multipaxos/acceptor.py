@@ -3,9 +3,18 @@
 Its state is persistent. A ballot is [round, server], so no two servers share one.
 """
 
+from typing import NamedTuple
+
 from .. import Json, Node
 
 Ballot = list[Json]
+
+
+class Proposal(NamedTuple):
+    """A command, and the ballot under which it was proposed."""
+
+    ballot: Ballot
+    command: Json
 
 
 class Acceptor(Node):
@@ -14,9 +23,7 @@ class Acceptor(Node):
     def setup(self) -> None:
         super().setup()
         self.promised: Ballot = [0, ""]
-        self.accepted: dict[
-            int, tuple[Ballot, Json]
-        ] = {}  # slot -> the highest ballot accepted, and its command
+        self.accepted: dict[int, Proposal] = {}  # slot -> the accepted proposal with the highest ballot
 
     def on_prepare(self, src: str, ballot: list[Json], first: int) -> None:
         """Promise to accept nothing below this ballot, and tell what was accepted from `first` on (1b)."""
@@ -41,4 +48,5 @@ class Acceptor(Node):
 
     def wrote_accepted(self, ballot: list[Json], slot: int, command: Json) -> None:
         """Record an accepted command, which implies a promise for its ballot."""
-        self.promised, self.accepted[slot] = ballot, (ballot, command)
+        self.promised = ballot
+        self.accepted[slot] = Proposal(ballot, command)

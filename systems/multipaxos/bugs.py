@@ -62,3 +62,12 @@ class NoDedupe(Server):
     def was_done(self, client: str, msg_id: int) -> bool:
         """Recognise nothing (removes: each request is carried out once)."""
         return False
+
+
+@BUGS.seed("P12", "LIVE", "splitbrain 0.9.0; Ongaro's thesis, section 6.2", time_limit=14, on="sim", rate=30)
+class DeafLeaderStays(Server):
+    """A leader that hears nobody goes on sending heartbeats, so that no other is elected."""
+
+    def hears_a_majority(self) -> bool:
+        """Assume so (removes: a leader steps down unless a majority answers)."""
+        return True

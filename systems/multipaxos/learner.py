@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from .. import KeyValueMachine, Node
+from ..json_text import first_batch
 
 if TYPE_CHECKING:
     from .. import Json, Request
@@ -32,18 +33,22 @@ class Learner(Node):
         self.state = self.machine()
         self.chosen: dict[int, Json] = {}
         self.done = 0  # the commands of all slots up to this one were carried out
+        self.compacted = 0  # a snapshot has replaced the commands of all slots up to this one
         self.answers: dict[str, tuple[int, Body]] = {}  # client -> its last request, and the answer
         self.waiting: dict[int, Request] = {}  # slot -> the request to answer once its command is applied
 
     def learn(self, slot: int, command: Json) -> None:
         """Persist a chosen command. Nothing waits for this write: a majority has it on disk."""
-        if slot not in self.chosen:
+        if slot > self.compacted and slot not in self.chosen:
             self.persist("chosen", slot=slot, command=command)
 
     def wrote_chosen(self, slot: int, command: Json) -> None:
-        """Apply all commands that are ready."""
         self.chosen[slot] = command
         self.note("chosen", slot=slot, value=command and command[:2], after=None)
+        self.apply_chosen()
+
+    def apply_chosen(self) -> None:
+        """Apply all commands that are ready."""
         while (following := self.next_to_do()) is not None:
             self.done = following
             self.carry_out(following, self.chosen[following])
@@ -88,7 +93,7 @@ class Learner(Node):
         commands = [
             self.chosen[slot] for slot in range(first, min(first + MAX_CATCH_UP_COMMANDS, self.done + 1))
         ]
-        self.send(src, "chosen", after=None, first=first, commands=commands)
+        self.send(src, "chosen", after=None, first=first, commands=first_batch(commands))
 
     def on_chosen(self, src: str, first: int, commands: list[Json]) -> None:
         """Learn the commands of some slots from another server."""

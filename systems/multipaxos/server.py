@@ -3,15 +3,20 @@
 A leader runs phase 1 only once, for all slots whose commands it doesn't know. After that a command takes one
 round of messages. Only progress depends on there being one leader: two leaders outbid each other, but never
 violate safety.
+
+The paper leaves the election open. A leader stays for as long as it hears a majority, by two rules from
+Ongaro's thesis (2014). A server takes a new ballot only after a *pre-vote*, in which a majority says that it
+hears no leader either (9.6). And a leader that hears no majority steps down (6.2).
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from .. import is_majority
-from .acceptor import Acceptor, Ballot
-from .learner import Learner
+from .acceptor import Ballot, Proposal
+from .snapshots import Snapshots
 
 if TYPE_CHECKING:
     from .. import Json, Request
@@ -21,7 +26,7 @@ MAX_SLOTS_AHEAD = 20
 """How many slots a leader may be ahead of those whose commands were carried out: the paper's alpha."""
 
 
-class Server(Acceptor, Learner):
+class Server(Snapshots):
     """Plays all three roles, as each server does in section 3."""
 
     once = False  # which requests were carried out is a part of the replicated state
@@ -31,7 +36,10 @@ class Server(Acceptor, Learner):
         self.servers = self.of_role(self.me.role, self.me.group)
         self.highest: Ballot = [0, ""]  # the highest ballot seen
         self.leads = False
-        self.promises: dict[str, Json] | None = None  # while it wants to lead
+        self.prevotes: set[str] | None = None  # the servers that have granted one, while it asks for them
+        self.promises: dict[str, Json] | None = None  # what each server had accepted, during phase 1
+        self.leader_heard_at = -math.inf
+        self.follower_heard_at: dict[str, float] = {}
         self.next_slot = 1
         self.proposed: dict[int, Json] = {}  # slot -> the command that is not chosen yet
         self.acceptances: dict[int, set[str]] = {}
@@ -44,6 +52,7 @@ class Server(Acceptor, Learner):
 
     def await_leader(self) -> None:
         """Restart the election timer with a random timeout (2.4)."""
+        self.prevotes = None
         self.timer("no_leader", delay=self.settings["patience"] * self.random.uniform(1, 2))
 
     def before_message(self, src: str, body: Body) -> None:
@@ -56,6 +65,48 @@ class Server(Acceptor, Learner):
             self.await_leader()
 
     def when_no_leader(self) -> None:
+        """Begin a pre-vote, so that a server which is cut off doesn't raise its ballot (thesis 9.6)."""
+        self.await_leader()
+        self.prevotes = set()
+        self.when_request_prevotes()
+
+    def when_request_prevotes(self) -> None:
+        """Ask the servers that have not granted a pre-vote, again and again."""
+        if self.prevotes is not None:
+            missing = [server for server in self.servers if server not in self.prevotes]
+            self.send(missing, "request_prevote", after=None, first=self.done + 1)
+            self.timer("request_prevotes", delay=self.settings["retry"])
+
+    def on_request_prevote(self, src: str, first: int) -> None:
+        """Grant a pre-vote if no leader is heard (thesis 9.6). A server that is far behind learns first."""
+        if self.is_far_behind(first):
+            self.on_missed(src, first)
+        elif not self.hears_a_leader():
+            self.send(src, "prevote", after=None, highest=self.highest)
+
+    def hears_a_leader(self) -> bool:
+        """Return whether this server leads, or had a heartbeat within the shortest timeout (thesis 4.2.3)."""
+        return self.leads or bool(self.now - self.leader_heard_at < self.settings["patience"])
+
+    def is_far_behind(self, first: int) -> bool:
+        """Return whether a server that knows only the slots before `first` has to catch up before it leads.
+
+        It would propose more than alpha chosen commands again (3). And a promise can't report the slots
+        that a snapshot has replaced, so it would take those for empty.
+        """
+        return first <= max(self.compacted, self.done - MAX_SLOTS_AHEAD)
+
+    def on_prevote(self, src: str, highest: list[Json]) -> None:
+        """Begin phase 1 with the pre-votes of a majority, above all their ballots (thesis 9.6)."""
+        if self.prevotes is None:
+            return
+        if highest > self.highest:
+            self.highest, self.promises = highest, None
+        self.prevotes.add(src)
+        if is_majority(self.prevotes, self.servers):
+            self.prepare()
+
+    def prepare(self) -> None:
         """Request promises for all unapplied slots, under a new ballot (3; phase 1a)."""
         self.persist("tried", ballot=[self.highest[0] + 1, self.name])
         self.leads, self.promises = False, {}
@@ -66,6 +117,13 @@ class Server(Acceptor, Learner):
         """Use no ballot twice (2.5)."""
         self.highest = ballot
 
+    def on_prepare(self, src: str, ballot: list[Json], first: int) -> None:
+        """Promise nothing to a server that has fallen far behind since its pre-vote."""
+        if self.is_far_behind(first):
+            self.on_missed(src, first)
+        else:
+            super().on_prepare(src, ballot, first)
+
     def on_promise(self, src: str, ballot: list[Json], accepted: list[Json]) -> None:
         """Lead with the promises of a majority."""
         if self.promises is None or ballot != self.highest:
@@ -73,29 +131,48 @@ class Server(Acceptor, Learner):
         self.promises[src] = accepted
         if is_majority(self.promises, self.servers):
             promises, self.promises = self.promises, None
-            self.leads = True
+            self.leads, self.prevotes = True, None
+            self.follower_heard_at = dict.fromkeys(self.peers, self.now)
             self.note("elected", ballot=ballot)
             self.cancel("no_leader")
-            self.take_over([each for accepted in promises.values() for each in accepted])
+            self.take_over([proposal for accepted in promises.values() for proposal in accepted])
             self.when_beat()
 
     def take_over(self, accepted: list[tuple[int, Ballot, Json]]) -> None:
         """Propose again what may have been chosen, and fill the gaps with commands that do nothing (3)."""
-        newest = {slot: command for slot, _, command in sorted(accepted, key=lambda each: each[:2])}
+        newest = {slot: command for slot, _, command in sorted(accepted, key=lambda proposal: proposal[:2])}
         self.proposed, self.acceptances = {}, {}
         self.next_slot = self.done + 1
         for slot in range(self.next_slot, max([*newest, self.done]) + 1):
             self.propose(newest.get(slot))
 
+    # Staying leader.
+
     def when_beat(self) -> None:
-        """Send the others a heartbeat with the last applied slot."""
+        """Send the others a heartbeat with the last applied slot, or step down."""
+        if self.leads and not self.hears_a_majority():
+            self.leads = False
+            self.await_leader()
         if self.leads:
             self.send(self.peers, "heartbeat", ballot=self.highest, done=self.done)
             self.timer("beat", delay=self.settings["heartbeat"])
 
+    def hears_a_majority(self) -> bool:
+        """Lead only while a majority answers, since heartbeats keep the others from electing (thesis 6.2)."""
+        since = self.now - 2 * self.settings["patience"]
+        followers = [peer for peer, time in self.follower_heard_at.items() if time >= since]
+        return is_majority([self.name, *followers], self.servers)
+
     def on_heartbeat(self, src: str, ballot: list[Json], done: int) -> None:
-        """Keep up with the leader."""
+        """Answer the leader, and keep up with it. One that was outbid learns so from the answer."""
+        if ballot == self.highest:
+            self.leader_heard_at = self.now
+        self.send(src, "following", after=None, ballot=self.highest)
         self.catch_up(src, done)
+
+    def on_following(self, src: str, ballot: list[Json]) -> None:
+        if ballot == self.highest:
+            self.follower_heard_at[src] = self.now
 
     def on_outbid(self, src: str, ballot: list[Json]) -> None:
         """Do nothing: `before_message` has already adopted the higher ballot."""
@@ -134,5 +211,27 @@ class Server(Acceptor, Learner):
         acceptors.add(src)
         if is_majority(acceptors, self.servers):
             command = self.proposed.pop(slot)
+            del self.acceptances[slot]
             self.send(self.peers, "chosen", after=None, first=slot, commands=[command])
             self.learn(slot, command)
+
+    # Compaction.
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]] | None:
+        """Keep a snapshot, the ballots, and the slots after the snapshot (Paxos Made Live, 5.5)."""
+        if not hasattr(self.state, "snapshot"):  # a subclass may have a machine that only applies commands
+            return None
+        snapshot = self.take_snapshot()
+        accepted = [(slot, *proposal) for slot, proposal in self.accepted.items()]
+        return [
+            ("snapshot", {"snapshot": snapshot}),
+            ("tried", {"ballot": self.highest}),
+            ("promised", {"ballot": self.promised}),
+            ("open_slots", {"accepted": accepted, "chosen": list(self.chosen.items())}),
+        ]
+
+    def wrote_open_slots(
+        self, accepted: list[tuple[int, Ballot, Json]], chosen: list[tuple[int, Json]]
+    ) -> None:
+        self.accepted = {slot: Proposal(ballot, command) for slot, ballot, command in accepted}
+        self.chosen = dict(chosen)

@@ -3,10 +3,20 @@
 A proposal's number, its *ballot*, is [round, proposer], so ballots are ordered and unique to a proposer.
 """
 
+from typing import NamedTuple
+
 from .. import Json, Node
 
-NOTHING: list[Json] = [[0, ""], None]
-"""The initial accepted proposal: the lowest ballot, and no value."""
+
+class Proposal(NamedTuple):
+    """A value, and the ballot under which it was proposed."""
+
+    ballot: list[Json]
+    value: Json
+
+
+NOTHING = Proposal(ballot=[0, ""], value=None)
+"""What an acceptor reports before it has accepted anything. Its ballot is below all others."""
 
 
 class Acceptor(Node):
@@ -18,7 +28,7 @@ class Acceptor(Node):
 
     def setup(self) -> None:
         self.promised: dict[str, list[Json]] = {}  # key -> the highest ballot answered
-        self.accepted: dict[str, list[Json]] = {}  # key -> the highest ballot accepted, and its value
+        self.accepted: dict[str, Proposal] = {}  # key -> the accepted proposal with the highest ballot
 
     def on_prepare(self, src: str, key: str, ballot: list[Json]) -> None:
         """Promise to accept nothing below this ballot, and report the accepted proposal (phase 1b).
@@ -27,7 +37,7 @@ class Acceptor(Node):
         """
         if ballot >= self.promised.get(key, []):
             self.persist("promised", key=key, ballot=ballot)
-            self.send(src, "promise", key=key, ballot=ballot, accepted=self.accepted.get(key, NOTHING))
+            self.send(src, "promise", key=key, ballot=ballot, accepted=list(self.accepted.get(key, NOTHING)))
         else:
             self.refuse_ballot(src, key)
 
@@ -49,4 +59,13 @@ class Acceptor(Node):
 
     def wrote_accepted(self, key: str, ballot: list[Json], value: Json) -> None:
         """Record an accepted proposal, which implies a promise for its ballot."""
-        self.promised[key], self.accepted[key] = ballot, [ballot, value]
+        self.promised[key] = ballot
+        self.accepted[key] = Proposal(ballot, value)
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
+        """Keep only the highest promise and the highest accepted proposal of each key (2.2)."""
+        return [("snapshot", {"promised": self.promised, "accepted": self.accepted})]
+
+    def wrote_snapshot(self, promised: dict[str, list[Json]], accepted: dict[str, list[Json]]) -> None:
+        self.promised = promised
+        self.accepted = {key: Proposal(*proposal) for key, proposal in accepted.items()}

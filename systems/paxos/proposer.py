@@ -1,10 +1,20 @@
 """A Paxos proposer (Lamport 2001, sections 2.2 and 2.4). It is also a learner, to answer its clients."""
 
+from typing import NamedTuple
+
 from .. import Json, Request, is_majority
+from .acceptor import NOTHING, Proposal
 from .learner import Learner
 
-Preparation = tuple[list[Json], dict[str, list[Json]]]
-"""A ballot, and for each acceptor that has promised it, what that acceptor had accepted."""
+MAX_BACKOFF = 10
+"""The most by which the timeout of the first round is multiplied."""
+
+
+class Preparation(NamedTuple):
+    """A ballot, and for each acceptor that has promised it, what that acceptor had accepted."""
+
+    ballot: list[Json]
+    promises: dict[str, list[Json]]
 
 
 class Proposer(Learner):
@@ -38,11 +48,11 @@ class Proposer(Learner):
         Two proposers could outbid each other for ever (2.4), so the timeout is random and grows each round.
         """
         ballot = self.new_ballot(key)
-        self.preparing[key] = ballot, {}
+        self.preparing[key] = Preparation(ballot, promises={})
         self.send(self.of_role("acceptor"), "prepare", key=key, ballot=ballot)
-        self.timer(
-            "give_up", key, delay=self.settings["patience"] * min(ballot[0], 10) * self.random.uniform(1, 2)
-        )
+        round_number, _ = ballot
+        timeout = self.settings["patience"] * min(round_number, MAX_BACKOFF)
+        self.timer("give_up", key, delay=timeout * self.random.uniform(1, 2))
 
     def new_ballot(self, key: str) -> list[Json]:
         """Return an unused ballot. It is persisted before any message carries it (2.5)."""
@@ -51,7 +61,15 @@ class Proposer(Learner):
         return ballot
 
     def wrote_tried(self, key: str, ballot: list[Json]) -> None:
-        self.rounds[key] = ballot[0]
+        round_number, _ = ballot
+        self.rounds[key] = round_number
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
+        """Keep only the highest round of each key (2.5)."""
+        return [("snapshot", {"rounds": self.rounds})]
+
+    def wrote_snapshot(self, rounds: dict[str, int]) -> None:
+        self.rounds = rounds
 
     def on_promise(self, src: str, key: str, ballot: list[Json], accepted: list[Json]) -> None:
         """With the promises of a majority, ask these acceptors to accept a value (phase 2a)."""
@@ -71,12 +89,13 @@ class Proposer(Learner):
 
     def value_to_propose(self, own: Json, accepted: list[list[Json]]) -> Json:
         """Return the accepted value with the highest ballot, or `own` if none was accepted."""
-        ballot, value = max(accepted, key=lambda each: each[0])
-        return value if ballot > [0, ""] else own
+        newest = max(map(Proposal._make, accepted), key=lambda proposal: proposal.ballot)
+        return newest.value if newest.ballot > NOTHING.ballot else own
 
     def on_outbid(self, src: str, key: str, ballot: list[Json]) -> None:
         """Go above that ballot next time."""
-        self.rounds[key] = max(self.rounds.get(key, 0), ballot[0])
+        round_number, _ = ballot
+        self.rounds[key] = max(self.rounds.get(key, 0), round_number)
 
     def when_give_up(self, key: str) -> None:
         """Retry with a higher ballot, unless a value was chosen."""

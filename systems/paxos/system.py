@@ -37,11 +37,13 @@ class Paxos(System):
     client = Proposals("propose")
     workloads = ("consensus",)
     takes = "all"
-    settings = {"patience": 0.05, "distinguished": True}
+    settings = {"patience": 0.05, "distinguished": True, "compact_after": 1000}
+    bounded_log = True
     variations = {
         "patience": (0.005, 0.3),
         "distinguished": (False,),
         "attempt_timeout": (0.05, 1.0),
+        "compact_after": (5, 40),
     }
     promises = ("linearizable", "consensus")
     recovery = 2.0

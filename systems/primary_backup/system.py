@@ -24,6 +24,7 @@ class PrimaryBackup(System):
         "new primary": NotePattern("view", {"role": "primary", "active": False}),
         "new backup with everything": NotePattern("view", {"role": "backup", "active": True}),
     }
+    redirects_clients = True
     tolerates = (*System.tolerates, "reorder")
     bugs = tuple(BUGS)
 

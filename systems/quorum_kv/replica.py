@@ -14,6 +14,9 @@ from typing import NamedTuple
 
 from .. import Json, Node, Request, is_majority
 
+MAX_PAUSE_SECONDS = 1.0
+"""The backoff ends here, so that a round goes on soon after the network has healed."""
+
 
 class Round(NamedTuple):
     """A broadcast on behalf of a client's request, and the answers so far."""
@@ -99,7 +102,7 @@ class Replica(Node):
             _, _, question, fields, answers = self.rounds[name]
             silent = [each.name for each in self.members if each.name not in answers]
             self.send(silent, question, name=name, **fields)
-            self.timer("ask", name, 2 * pause, delay=pause)
+            self.timer("ask", name, min(2 * pause, MAX_PAUSE_SECONDS), delay=pause)
 
     def answered(self, src: str, name: str, answer: Json) -> Round | None:
         """Take an answer, and return the round if that ends it."""

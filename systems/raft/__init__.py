@@ -16,9 +16,11 @@ client's retries. Each rule is a method that cites its section of the paper.
 4. Before the leader answers a read, a majority must confirm that it still leads. With `reads=lease`, it
    relies on such a confirmation for a short time afterwards. That needs clocks that drift by at most 20 % and
    do not jump.
+5. To replace a machine, remove its server, empty its disk, and add it again. It takes no part in elections
+   until it has caught up.
 
 Runs are checked for linearizability, and for the safety properties of the Raft paper, such as that a term has
-only one leader. The system has to answer within 3 s while a majority is connected. The seeded bugs
+only one leader. The system has to answer while a majority is connected. The seeded bugs
 `commit-old-term` and `no-leader-noop` cause a failure only if you switch both on.
 
 For maintainers: a server is one object, `RaftNode`. Its class is assembled from one class for each part of
@@ -35,6 +37,7 @@ order, each after what it uses:
     follower.py       `Follower`: accepting entries and snapshots
     replication.py    `Replication`: sending entries, and committing them
     election.py       `Election`: pre-votes and votes
+    joining.py        `Joining`: starting with an empty disk
     sessions.py       `ClientSessions`: applying each client's operation once
     reads.py          `Reads`: reads that don't enter the log
     membership.py     `Membership`: adding and removing servers

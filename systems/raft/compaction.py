@@ -12,15 +12,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from .. import log_length
 from ..json_text import frozen
 from .leader_state import NEVER, Leadership, Progress
 from .quorums import Quorums
-from .snapshots import Snapshot
+from .snapshots import EncodedSnapshot, Snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..contract import Body
+
+TRAILING_SHARE = 0.1
+"""The share of `snapshot_after` that a leader keeps in memory of the entries which its snapshot covers."""
 
 
 class Compaction(Quorums):
@@ -30,8 +34,17 @@ class Compaction(Quorums):
 
     def compact_log(self) -> None:
         """Take a snapshot when enough entries were applied since the last one (7; thesis 5.1.2)."""
-        if self.applied_index - self.log.base_index >= self.limits.snapshot_after and self.may_compact():
+        threshold = self.limits.snapshot_after
+        if self.applied_since_snapshot() >= threshold and self.may_compact():
             self.take_snapshot()
+        length = self.applied_since_snapshot()
+        if log_length.is_worth_a_note(self.last_log_length, length, threshold):
+            self.note(log_length.NOTE, length=length, threshold=threshold, after=None)
+        self.last_log_length = length
+
+    def applied_since_snapshot(self) -> int:
+        """Return how many entries a new snapshot would replace."""
+        return self.applied_index - (self.snapshot.index if self.snapshot else 0)
 
     def may_compact(self) -> bool:
         """Postpone compaction while a responsive follower is catching up from a snapshot (thesis 5.1).
@@ -39,10 +52,20 @@ class Compaction(Quorums):
         Otherwise a leader that compacts faster than it sends would send snapshots for ever.
         """
         led = self.leadership
-        if led is None:
+        if led is None or self.is_compaction_overdue():
             return True
         since = self.clock.steady - self.limits.election_maximum
-        return not any(each.catching_up and each.heard >= since for each in led.followers.values())
+        return not any(
+            progress.catching_up and progress.heard >= since for progress in led.followers.values()
+        )
+
+    def is_compaction_overdue(self) -> bool:
+        """Wait for no follower once the log has twice its usual length: a distant one is always behind."""
+        return self.applied_since_snapshot() >= 2 * self.limits.snapshot_after + log_length.LEAST_STEP
+
+    def trailing_entries(self) -> int:
+        """Keep some entries as leader, so that a follower that is a little behind needs no snapshot (7)."""
+        return int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
 
     def take_snapshot(self) -> None:
         """Replace the applied prefix of the log by a snapshot (7).
@@ -53,12 +76,12 @@ class Compaction(Quorums):
             self.save_new_entries(self.leadership)
         index = self.applied_index
         term, digest = self.log.term_at(index), self.log.digest_at(index)
-        self.log.compact(index)
+        self.log.compact(max(index - self.trailing_entries(), self.log.base_index))
         self.snapshot = Snapshot(
             index=index,
             term=term,
             digest=digest,
-            configuration=self.log.base_configuration,
+            configuration=self.log.configuration_at(index),
             machine=frozen(self.state_machine.snapshot()),
             sessions=self.snapshot_sessions(),
         )
@@ -101,9 +124,9 @@ class Compaction(Quorums):
 
     def snapshot_text(self, snapshot: Snapshot) -> str:
         """Return the text of the newest snapshot, made once for all chunks and followers."""
-        if self.encoded is None or self.encoded[0] != snapshot.index:
-            self.encoded = (snapshot.index, snapshot.text())
-        return self.encoded[1]
+        if self.encoded is None or self.encoded.last_index != snapshot.index:
+            self.encoded = EncodedSnapshot(snapshot.index, snapshot.text())
+        return self.encoded.text
 
     def on_snapshot_received(self, follower: str, term: int, round_: int, index: int, offset: int) -> None:
         """Send the next chunk from the offset that the follower reports (7, figure 13)."""
@@ -116,11 +139,12 @@ class Compaction(Quorums):
             self.send_chunk(led, follower, progress)
 
     def heard_from(self, follower: str, term: int, round_number: int) -> Progress | None:
-        """Record a follower's answer and return its progress, or None if not leading in that term."""
+        """Record a follower's answer and return its progress, or None if the answer is out of date."""
         led = self.leadership
         progress = led.followers.get(follower) if led is not None and term == self.term else None
-        if led is not None and progress is not None:
-            progress.heard = self.clock.steady
-            if round_number > progress.round:
-                progress.round, progress.confirmed = round_number, led.sent.get(round_number, NEVER)
+        if led is None or progress is None or round_number < progress.first_round:
+            return None
+        progress.heard = self.clock.steady
+        if round_number > progress.round:
+            progress.round, progress.confirmed = round_number, led.sent.get(round_number, NEVER)
         return progress

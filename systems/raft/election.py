@@ -40,10 +40,14 @@ class Election(Replication):
         remaining = self.election_deadline - self.clock.steady
         if remaining > 0:
             self.timer("election", delay=max(remaining, MILLISECOND) / SECOND)  # a clock may round
-        elif self.was_removed():
+        elif self.was_removed() or self.abstains():
             self.await_leader()
         else:
             self.begin_prevote()
+
+    def abstains(self) -> bool:
+        """Return whether this server neither votes nor asks for votes (see `joining.py`)."""
+        return False
 
     def begin_prevote(self) -> None:
         """Request pre-votes without changing the term, and restart the election timer (thesis 9.6)."""
@@ -71,7 +75,7 @@ class Election(Replication):
         self, candidate: str, term: int, for_: int, last_index: int, last_term: int
     ) -> None:
         """Answer whether this server would vote for the candidate in the term `for_` (thesis 9.6)."""
-        if self.would_vote(for_, last_index, last_term):
+        if not self.abstains() and self.would_vote(for_, last_index, last_term):
             self.grant_prevote(candidate, for_)
         else:
             after = self.hard_state()
@@ -133,7 +137,7 @@ class Election(Replication):
 
     def on_request_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> None:
         """Grant or deny a vote. Deny it in an older term, or while a leader is active."""
-        if self.heard_from_leader_lately() or self.is_stale(term):
+        if self.heard_from_leader_lately() or self.is_stale(term) or self.abstains():
             self.send(candidate, "vote", term=self.term, granted=False, after=self.hard_state())
             return
         granted = self.may_vote_for(candidate) and self.is_up_to_date(last_index, last_term)

@@ -30,6 +30,8 @@ class Progress:
 
     `sending` is the index of the snapshot being sent, and `offset` how much of its text has arrived.
     `catching_up` is true from the start of a snapshot until the follower reaches the commit index.
+
+    Answers to rounds before `first_round` don't count: they may be from a machine that was since replaced.
     """
 
     next: int
@@ -43,6 +45,7 @@ class Progress:
     sending: int = 0
     offset: int = 0
     catching_up: bool = False
+    first_round: int = 0
 
 
 class PendingRead(NamedTuple):
@@ -65,10 +68,11 @@ class Newcomer(NamedTuple):
 
 
 class Change(NamedTuple):
-    """The configuration that this leader appended at index `at`, and the request that awaits its commit."""
+    """A request that waits for the configuration `at` an index to commit, and for `round` to be confirmed."""
 
     at: int
     request: Request
+    round: int = 0
 
 
 @dataclass(slots=True)

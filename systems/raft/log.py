@@ -109,6 +109,13 @@ class Log:
         """The configuration at the base."""
         return self._configurations[0]
 
+    def configuration_at(self, index: int) -> Configuration:
+        """Return the configuration that was in force when the log ended at `index`."""
+        for configuration in reversed(self._configurations):
+            if configuration.index <= index:
+                return configuration
+        return self.base_configuration
+
     def term_at(self, index: int) -> int:
         return self._terms[index - self.base_index]
 

@@ -33,6 +33,10 @@ class Membership(Replication):
 
     administration: Collection[str] = ("add_server", "remove_server")
 
+    def setup(self) -> None:
+        super().setup()
+        self.noted_configuration_index = 0
+
     # Requests.
 
     def serve_add_server(self, request: Request, server: str) -> None:
@@ -41,12 +45,14 @@ class Membership(Replication):
         if led is None:
             return
         if server in self.configuration.members:
-            self.confirm_change(request)
+            self.confirm_unchanged(led, request)
         elif server not in self.peers:
             self.refuse_change(request, PRECONDITION_FAILED, f"there is no server {server!r}")
         else:
             led.newcomer = Newcomer(server, request, self.log.last_index, self.clock.steady)
             self.follow_members(led)
+            led.followers[server].first_round = led.round + 1
+            self.broadcast(heartbeat=True)
 
     def serve_remove_server(self, request: Request, server: str) -> None:
         """Append a configuration without the server (thesis 4.1)."""
@@ -55,11 +61,16 @@ class Membership(Replication):
             return
         left = tuple(member for member in self.configuration.members if member != server)
         if left == self.configuration.members:
-            self.confirm_change(request)
+            self.confirm_unchanged(led, request)
         elif left:
             self.append_configuration(led, request, left)
         else:
             self.refuse_change(request, PRECONDITION_FAILED, f"{server} is the last server")
+
+    def confirm_unchanged(self, led: Leadership, request: Request) -> None:
+        """Treat a request that changes nothing as a read: a newer leader may have other members (6.4)."""
+        led.change = Change(self.configuration.index, request, led.round + 1)
+        self.broadcast(heartbeat=True)
 
     def leadership_for_change(self, request: Request) -> Leadership | None:
         """Return the leader state if this change may begin. Otherwise refuse it and return None."""
@@ -77,7 +88,7 @@ class Membership(Replication):
 
     def is_change_under_way(self, led: Leadership) -> bool:
         """Allow one change at a time: none while one is uncommitted (thesis 4.1)."""
-        return led.newcomer is not None or self.configuration.index > self.commit_index
+        return bool(led.newcomer or led.change) or self.configuration.index > self.commit_index
 
     def may_change_configuration(self, led: Leadership) -> bool:
         """Change nothing before an entry of the leader's own term is committed (Ongaro 2015)."""
@@ -133,13 +144,27 @@ class Membership(Replication):
             silence = self.clock.steady - led.followers[led.newcomer.server].heard
             if silence > 2 * self.limits.election_maximum:
                 self.give_up(led, led.newcomer)
-        if led.change is not None and led.change.at <= self.commit_index:
-            self.confirm_change(led.change.request)
+        change = led.change
+        if change and change.at <= self.commit_index and change.round <= self.confirmed_round(led):
+            self.confirm_change(change.request)
             led.change = None
         if self.was_removed():
             self.become_follower(None)
 
+    def commit(self, index: int) -> None:
+        """Also note a configuration that this commits."""
+        super().commit(index)
+        if self.log.configuration_at(self.commit_index).index > self.noted_configuration_index:
+            self.note_members()
+
+    def note_members(self) -> None:
+        """Note the committed configuration, against which the answers to administrators are checked."""
+        committed = self.log.configuration_at(self.commit_index)
+        self.noted_configuration_index = committed.index
+        self.note("members-committed", index=committed.index, members=list(committed.members), after=None)
+
     def confirm_change(self, request: Request) -> None:
+        self.note_members()  # the first configuration has no entry whose commit would note it
         self.answer(request, after=None)
 
     def refuse_change(self, request: Request, code: int, text: str) -> None:

@@ -15,6 +15,7 @@ Messages between servers (figure 2). The sender is known, so they don't name the
     outdated           {"term"}  the leader's term is older than this
     install_snapshot   {"term", "round", "index", "index_term", "offset", "data", "done"}  (figure 13)
     snapshot_received  {"term", "round", "index", "offset"}  the length of the text received so far
+    is_log_empty       {"nonce"}  from a server with an empty disk; the only answer is `log_is_empty`
 
 A "round" numbers a leader's broadcasts within its term. The answer echoes it, so the leader knows that a
 follower still recognised it *after* that broadcast began (thesis 6.4).
@@ -23,7 +24,8 @@ Notes (kind, fields). A note about durable state waits for its record, so the in
 
     recovered      {"first", "entries": [[term, digest], ...], "term", "vote"}  the state after a restart;
                    after a snapshot also "previous": digest before, "snapshot": {"index", "term"}; and
-                   "cluster": [...], the servers that the system was deployed with
+                   "cluster": [...], the servers that the system was deployed with; "new_disk": true if it
+                   may have replaced another machine
     role           {"role": "follower" | "candidate" | "leader", "term", "leader": name or null}
     pre-voted      {"term": the proposed term, "for"}  right after a pre-vote was granted
     voted          {"term", "for", "own": bool}  right after the vote was sent
@@ -34,6 +36,8 @@ Notes (kind, fields). A note about durable state waits for its record, so the in
     snapshot-taken      {"index", "term", "digest"}  a snapshot replaces its log up to there
     snapshot-installed  {"index", "term", "digest", "last"}  the same for a leader's; its log ends at "last"
     configured     {"index", "term": of its entry, "members": [...], "role"}  the new configuration
+    members-committed   {"index", "members"}  the newest configuration that it knows to be committed
+    log-length     {"length", "threshold"}  the applied entries in its log, and `snapshot_after`
     committed      {"index", "term": of the entry, "digest", "in_term": current, "role"}
     applied        {"first", "digests": [...], "term": current}
     answered       {"client", "msg_id", "type"}  right after the answer to a mutator
@@ -47,7 +51,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .election import Election
+from .joining import Joining
 from .membership import Membership
 from .reads import Reads
 from .sessions import ClientSessions
@@ -61,7 +65,7 @@ FROM_LEADERS = ("append_entries", "install_snapshot")
 """The messages that only the leader of a term sends."""
 
 
-class RaftNode(Election, Reads, ClientSessions, Membership):
+class RaftNode(Joining, Reads, ClientSessions, Membership):
     """One server of the cluster."""
 
     once = False  # its clients' sessions are replicated (thesis 6.3)
@@ -69,6 +73,7 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
     def started(self) -> None:
         """Start as a follower with the recovered state (5.1, 5.2, figure 2)."""
         self.durability = Durability(self.log.last_index)
+        self.begin_joining()
         self.note_recovered()
         self.adopt_configuration()
         self.note_role()
@@ -90,6 +95,7 @@ class RaftNode(Election, Reads, ClientSessions, Membership):
             cluster=sorted((self.name, *self.peers)),
             after=None,
             **behind_snapshot,
+            **({"new_disk": True} if self.admission and not self.log.last_index else {}),
         )
 
     def before_message(self, src: str, body: Body) -> None:

@@ -8,7 +8,17 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 QUIET = frozenset(
-    {"acknowledged", "answered", "applied", "appended", "pre-voted", "read-answered", "recovered", "voted"}
+    {
+        "acknowledged",
+        "answered",
+        "applied",
+        "appended",
+        "members-committed",
+        "pre-voted",
+        "read-answered",
+        "recovered",
+        "voted",
+    }
 )
 """Notes that duplicate messages or carry little information."""
 
@@ -69,6 +79,8 @@ MESSAGES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "vote": _vote,
     "request_prevote": _request_prevote,
     "prevote": _prevote,
+    "is_log_empty": lambda _: "asks {to} whether its log is empty",
+    "log_is_empty": lambda _: "tells {to} that its log is empty",
     "install_snapshot": _snapshot,
     "snapshot_received": _snapshot_received,
 }

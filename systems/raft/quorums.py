@@ -49,7 +49,7 @@ class Quorums(RaftState):
         for server in (*self.others, newcomer):
             if server is not None and server not in led.followers:
                 led.followers[server] = Progress(next=self.log.last_index + 1, heard=self.clock.steady)
-        for server in [each for each in led.followers if each not in (*self.others, newcomer)]:
+        for server in [name for name in led.followers if name not in (*self.others, newcomer)]:
             del led.followers[server]
         led.voters = tuple(led.followers[server] for server in self.others)
 

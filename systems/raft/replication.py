@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..json_text import first_batch
 from .follower import Follower
 
 if TYPE_CHECKING:
@@ -74,7 +75,7 @@ class Replication(Follower):
             self.send_chunk(led, peer, progress)
             return
         previous = max(progress.next - 1, self.log.base_index)
-        entries = self.log.entries(progress.next, limit) if limit else []
+        entries = first_batch(self.log.entries(progress.next, limit)) if limit else []
         if entries:
             progress.flight = previous + len(entries)
             progress.flight_round, progress.flight_time = led.round, self.clock.steady

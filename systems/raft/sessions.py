@@ -54,7 +54,9 @@ class ClientSessions(Replication):
 
         An operation that the state machine answered with "try again" has not taken effect.
         """
-        last, answer = self.sessions.get(client, (0, {}))
+        if client not in self.sessions:
+            return False
+        last, answer = self.sessions[client]
         return msg_id < last or (msg_id == last and answer.get("code") != TEMPORARILY_UNAVAILABLE)
 
     def answer_from_session(self, request: Request) -> None:

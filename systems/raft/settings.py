@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 DEFAULTS: Mapping[str, Json] = {
     "heartbeat": 0.05,  # seconds between a leader's heartbeats, and between a candidate's retries
     "election": [0.4, 0.8],  # seconds without a leader before an election: drawn from this interval
-    "batch": 500,  # entries in one message
+    "batch": 500,  # entries in one message, which is also limited in bytes
     "snapshot_after": 1000,  # entries applied since the last snapshot that make a node take the next
     "snapshot_chunk": 65536,  # characters of a snapshot's text in one message
     "reads": "index",  # "index" asks a majority before each read, "lease" relies on clocks

@@ -8,7 +8,7 @@ digest, and the configuration at that entry.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..json_text import encoder, reread
 from .log import Configuration
@@ -50,6 +50,13 @@ class Snapshot:
     def text(self) -> str:
         """Return ASCII JSON that is equal for equal snapshots, so chunks from two senders fit together."""
         return _text(self.content())
+
+
+class EncodedSnapshot(NamedTuple):
+    """The text of the snapshot that ends at `last_index`."""
+
+    last_index: int
+    text: str
 
 
 def from_content(content: Mapping[str, Json]) -> Snapshot:

@@ -17,7 +17,7 @@ from .settings import read_settings
 from .storage import Storage
 
 if TYPE_CHECKING:
-    from .snapshots import Incoming
+    from .snapshots import EncodedSnapshot, Incoming
 
 FOLLOWER, CANDIDATE, LEADER = "follower", "candidate", "leader"
 
@@ -40,7 +40,8 @@ class RaftState(Storage):
         self.election_deadline = 0
         # Snapshots in transfer: the received part of a leader's, and the cached text of this server's.
         self.incoming: Incoming | None = None
-        self.encoded: tuple[int, str] | None = None
+        self.encoded: EncodedSnapshot | None = None
+        self.last_log_length = 0  # the applied entries that the last chance to compact left in the log
 
     def become_follower(self, leader: str | None) -> None:
         """Follow `leader` (None: unknown) in the current term.

@@ -13,7 +13,7 @@ After compaction the snapshot is the first record, and the entries begin where i
 from __future__ import annotations
 
 from collections import deque
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from ..node import Node
 from ..transactions import TransactionalMachine
@@ -24,6 +24,13 @@ if TYPE_CHECKING:
     from ..contract import Body, Json
     from ..state_machine import StateMachine
     from .leader_state import Leadership
+
+
+class TermAndVote(NamedTuple):
+    """A term, and the server that was voted for in it."""
+
+    term: int
+    vote: str | None
 
 
 class Storage(Node):
@@ -40,16 +47,16 @@ class Storage(Node):
         self.snapshot: Snapshot | None = None
         # The replicated state machine (section 2), with its client sessions (thesis 6.3).
         self.state_machine = self.machine()
-        self.sessions: dict[str, tuple[int, Body]] = {}
+        self.sessions: dict[str, tuple[int, Body]] = {}  # client -> its last `msg_id`, and the answer
         self.commit_index = self.applied_index = 0
-        self.saved: tuple[int, str | None] = (0, None)
+        self.saved = TermAndVote(0, None)  # as last written
         self.durability = Durability()
         self.leadership: Leadership | None = None
 
     # Record handlers.
 
     def wrote_term(self, term: int, vote: str | None) -> None:
-        self.term, self.vote = self.saved = (term, vote)
+        self.term, self.vote = self.saved = TermAndVote(term, vote)
 
     def wrote_entries(self, first: int, entries: list[list[Json]]) -> None:
         """Append the entries, unless this server is the leader and has them already (thesis 10.2.1)."""
@@ -116,6 +123,13 @@ class Storage(Node):
         return record
 
 
+class UnsyncedEntries(NamedTuple):
+    """A record that is not durable yet, and where the log ends with it."""
+
+    record: int
+    last_index: int
+
+
 class Durability:
     """Tracks which records, and so which log entries, are durable.
 
@@ -127,22 +141,22 @@ class Durability:
         self.index = index
         self.term = -1
         self.newest = -1
-        self._waiting: deque[tuple[int, int]] = deque()
+        self._waiting: deque[UnsyncedEntries] = deque()
 
     def wrote_entries(self, record: int, last: int) -> None:
         """Register a record of entries up to `last`."""
-        self._waiting.append((record, last))
+        self._waiting.append(UnsyncedEntries(record, last))
 
     def cut(self, first: int) -> None:
         """Register a truncation from `first` on."""
         self.index = min(self.index, first - 1)
-        self._waiting = deque((record, min(last, first - 1)) for record, last in self._waiting)
+        self._waiting = deque(UnsyncedEntries(record, min(last, first - 1)) for record, last in self._waiting)
 
     def done(self, record: int) -> None:
         """Mark this record and all earlier ones as durable."""
         self.newest = record
-        while self._waiting and self._waiting[0][0] <= record:
-            self.index = self._waiting.popleft()[1]
+        while self._waiting and self._waiting[0].record <= record:
+            self.index = self._waiting.popleft().last_index
 
     def hard(self) -> int | None:
         """Return the record that the current term and vote wait for, None if they are durable."""

@@ -16,7 +16,7 @@ class RaftSystem(System):
 
     name = "raft"
     summary = "Raft: a replicated key-value store (Ongaro & Ousterhout 2014)"
-    roles = {"server": Role(RaftNode, 5, least=3)}
+    roles = {"server": Role(RaftNode, 5)}
     workloads: ClassVar[tuple[str, ...]] = (
         "register",
         "kv",
@@ -30,6 +30,8 @@ class RaftSystem(System):
     settings = DEFAULTS
     recovery = 3.0
     tolerates_outsiders = True
+    redirects_clients = True
+    bounded_log = True
     leaders = {"leader": Leader("role", {"role": "leader"}, rank_by="term")}
     progress = (NotePattern("elected"), NotePattern("committed"))
     promises: ClassVar[tuple[str, ...]] = ("linearizable", "raft")

@@ -50,6 +50,9 @@ if TYPE_CHECKING:
 DISK = "disk"
 """The subfolder of a node's folder that holds its persistent data. A separate disk may be mounted there."""
 
+DISK_REPLACED = "disk-replaced"
+"""A file beside that subfolder, with which whoever has emptied it tells the node."""
+
 PENDING = "pending.map"
 LOG = "log"
 HEADER_BYTES = 16

@@ -19,7 +19,7 @@ from ..program import Program
 from .clock import date, read_clock, readings
 from .connections import ClientPort, Links, PeerPort
 from .driver import Driver
-from .log import DISK, DiskError, Log
+from .log import DISK, DISK_REPLACED, DiskError, Log
 from .notes_file import NotesFile
 from .sockets import Sockets
 from .triggers import Triggers
@@ -57,6 +57,7 @@ class Runtime:
         settings = config.me.settings
         disk = config.directory / DISK
         disk.mkdir(parents=True, exist_ok=True)
+        node.has_original_disk = not (config.directory / DISK_REPLACED).exists()
         self._notes = NotesFile(config.directory)
         self._wal = Log(
             disk,

@@ -45,7 +45,7 @@ class ProgramNode(Library):
         self.program_log = ProgramLog()
         super().__init__(me, members)
         self.__attributes = {*vars(self), "_ProgramNode__attributes"}
-        self._names |= {CLIENT_HOST}  # so that its segments are not taken for operations
+        self._member_names |= {CLIENT_HOST}  # so that its segments are not taken for operations
 
     @classmethod
     def has_remote_clients(cls) -> bool:

@@ -20,6 +20,7 @@ class ShardedKv(System):
     promises = ("linearizable", "raft", "shard-ownership", "placement")
     leaders = RaftSystem.leaders
     tolerates_outsiders = True
+    redirects_clients = True
     placement = True
     tolerates = (*System.tolerates, "reorder", "clock-skew", "move-shards")
     clock_bound = RaftSystem.clock_bound

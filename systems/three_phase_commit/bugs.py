@@ -45,3 +45,21 @@ class RejoinAfterCrash(Participant):
         """Take part again (removes: a restarted site only asks, since the others may have decided)."""
         super().started()
         self.recovering = []
+
+
+@BUGS.seed(
+    "T9",
+    "ATOM LIN",
+    "splitbrain 0.9.0",
+    time_limit=8,
+    on="sim",
+    nodes="participant=2",
+    concurrency=1,
+    rate=30,
+    settings={"retry": 0.02},
+)
+class JoinsAfterOut(Participant):
+    """A participant says that it has no part in a transaction, and votes yes when its prepare arrives."""
+
+    def stay_out(self, txn: str) -> None:
+        """Promise nothing (removes: a site that has declared itself out votes no)."""

@@ -1,5 +1,6 @@
 """A participant of three-phase commit, which can finish a transaction without its coordinator."""
 
+from .. import Json
 from ..two_phase_commit.participant import Participant as TwoPhaseParticipant
 from .site import Site
 
@@ -7,10 +8,35 @@ from .site import Site
 class Participant(Site, TwoPhaseParticipant):
     """Votes, gets ready to commit, and leads if all before it are gone."""
 
+    def setup(self) -> None:
+        super().setup()
+        self.declined: set[str] = set()  # the transactions that it declared itself out of before any vote
+
+    def stay_out(self, txn: str) -> None:
+        """Promise to vote no, since the prepare may still be on its way and the others no longer ask.
+
+        A site that has not voted may abort by itself (Bernstein, Hadzilacos & Goodman 1987, section 7.4).
+        It can't announce an abort here, because it may own no cell of a transaction that commits.
+        """
+        if txn not in self.prepared and txn not in self.declined:
+            self.persist("declined", txn=txn)
+
+    def wrote_declined(self, txn: str) -> None:
+        self.declined.add(txn)
+
+    def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
+        """Vote no if that was promised, and otherwise as in two-phase commit."""
+        if txn in self.declined:
+            self.refuse_to_prepare(src, txn)
+        else:
+            super().on_prepare(src, txn, key, actions)
+
     def when_vote(self, txn: str) -> None:
         """Vote yes, and start the termination timer."""
         if txn in self.prepared:
-            self.send(self.of_role("coordinator"), "vote", txn=txn, yes=True, results=self.prepared[txn][1])
+            self.send(
+                self.of_role("coordinator"), "vote", txn=txn, yes=True, results=self.prepared[txn].results
+            )
             self.timer("settle", txn, delay=self.settings["retry"])
 
     def on_move(self, src: str, txn: str, committable: bool) -> None:

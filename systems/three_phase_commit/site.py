@@ -99,7 +99,11 @@ class Site(Node):
         if outcome:
             self.send(src, "decision", txn=txn, outcome=outcome)
         elif txn in self.recovering or txn not in self.undecided():
+            self.stay_out(txn)
             self.send(src, "out", txn=txn)
+
+    def stay_out(self, txn: str) -> None:
+        """Make sure that this site never takes part in a transaction. One that has crashed in it won't."""
 
     def on_out(self, src: str, txn: str) -> None:
         """Exclude a site. If none is left, all have crashed without deciding, so abort."""

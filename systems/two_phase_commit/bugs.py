@@ -17,7 +17,7 @@ class DecisionNotLogged(Coordinator):
 
     def commit(self, txn: str) -> None:
         """Send the decision before logging it (removes: the commit record is the decision)."""
-        participants = self.owners(self.voting[txn][1])
+        participants = self.owners(self.voting[txn].actions)
         self.send(participants, "decision", after=None, txn=txn, outcome="commit")
         super().commit(txn)
 

@@ -5,14 +5,25 @@ that record is the decision. Aborts are not logged: a transaction without a comm
 aborted. A commit record is needed until all participants have acknowledged.
 """
 
+from typing import NamedTuple
+
 from .. import ABORT, Json, Node, Request
+
+
+class Voting(NamedTuple):
+    """A transaction whose votes are being collected."""
+
+    request: Request
+    actions: list[Json]
+    """Each as [f, cell, argument]. A participant's vote puts the results in place of its arguments."""
+    yes_voters: list[str]
 
 
 class Coordinator(Node):
     """Decides transactions."""
 
     def setup(self) -> None:
-        self.voting: dict[str, tuple[Request, list[Json], list[str]]] = {}  # request, actions, yes voters
+        self.voting: dict[str, Voting] = {}
         self.committed: dict[str, list[str]] = {}  # the participants that have not acknowledged
 
     # Phase 1: can everyone commit?
@@ -20,9 +31,13 @@ class Coordinator(Node):
     def serve_txn(self, request: Request, key: Json, value: list[tuple[str, str, Json]]) -> None:
         """Ask every owner of a cell to prepare its share of the actions."""
         txn = self.new_id()
-        self.voting[txn] = request, value, []
+        self.voting[txn] = Voting(request, actions=value, yes_voters=[])
         for participant in self.owners(value):
-            share = [[at, *each] for at, each in enumerate(value) if self.owners([each]) == [participant]]
+            share = [
+                [position, *action]
+                for position, action in enumerate(value)
+                if self.owners([action]) == [participant]
+            ]
             self.send(participant, "prepare", txn=txn, key=key, actions=share)
         self.timer("votes_overdue", txn, delay=self.settings["vote_timeout"])
 
@@ -36,13 +51,16 @@ class Coordinator(Node):
         if txn not in self.voting:
             self.answer_in_doubt(src, txn)
             return
-        _, actions, voted = self.voting[txn]
-        for at, result in results:
-            actions[at][2] = result
-        voted += [src] if yes and src not in voted else []
         if not yes:
             self.abort(txn)
-        elif sorted(voted) == self.owners(actions):
+            return
+        voting = self.voting[txn]
+        for position, result in results:
+            f, cell, _argument = voting.actions[position]
+            voting.actions[position] = [f, cell, result]
+        if src not in voting.yes_voters:
+            voting.yes_voters.append(src)
+        if sorted(voting.yes_voters) == self.owners(voting.actions):
             self.commit(txn)
 
     def when_votes_overdue(self, txn: str) -> None:
@@ -54,8 +72,8 @@ class Coordinator(Node):
 
     def commit(self, txn: str) -> None:
         """Persist the decision before sending it."""
-        request, actions, _ = self.voting.pop(txn)
-        self.persist("commit", txn=txn, request=request, actions=actions)
+        voting = self.voting.pop(txn)
+        self.persist("commit", txn=txn, request=voting.request, actions=voting.actions)
 
     def wrote_commit(self, txn: str, request: Request, actions: list[Json]) -> None:
         """Answer the client, and tell the participants until all have acknowledged."""
@@ -82,12 +100,25 @@ class Coordinator(Node):
 
     def abort(self, txn: str) -> None:
         """Send the abort once, and log nothing: abort is presumed."""
-        request, actions, voted = self.voting.pop(txn)
-        self.note("decided", txn=txn, outcome="abort", yes=sorted(voted), of=self.owners(actions))
-        self.send(self.owners(actions), "decision", txn=txn, outcome="abort")
-        self.refuse(request, ABORT, "a participant could not prepare in time")
+        voting = self.voting.pop(txn)
+        participants = self.owners(voting.actions)
+        self.note("decided", txn=txn, outcome="abort", yes=sorted(voting.yes_voters), of=participants)
+        self.send(participants, "decision", txn=txn, outcome="abort")
+        self.refuse(voting.request, ABORT, "a participant could not prepare in time")
 
     def answer_in_doubt(self, participant: str, txn: str) -> None:
         """Tell a participant the outcome that it missed: abort, unless there is a commit record."""
         outcome = "commit" if txn in self.committed else "abort"
         self.send(participant, "decision", txn=txn, outcome=outcome)
+
+    # Compaction.
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
+        """Keep only the commits that some participant has yet to acknowledge (section 3)."""
+        return [("snapshot", {"committed": self.committed})]
+
+    def wrote_snapshot(self, committed: dict[str, list[str]]) -> None:
+        """Go on telling the participants."""
+        self.committed = committed
+        for txn in committed:
+            self.timer("tell", txn, delay=0)

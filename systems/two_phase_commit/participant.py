@@ -5,10 +5,24 @@ vote. It is then in doubt, and locks the transaction's cells until it learns the
 needs a locked cell gets a no vote at once, so there is no waiting and no deadlock.
 """
 
+import re
+from typing import NamedTuple
+
 from .. import Json, Node, act, fits
 
-Prepared = tuple[dict[str, Json], list[Json]]
-"""The cells that a transaction holds, with the values that a commit gives them, and its results."""
+
+class Prepared(NamedTuple):
+    """A participant's share of a transaction on which it has voted yes."""
+
+    values: dict[str, Json]
+    """The cells that it holds, with the values that a commit gives them."""
+    results: list[Json]
+    """For each action, its position in the transaction and its result."""
+
+
+def serial_number(txn: str) -> list[int]:
+    """Return the coordinator's incarnation and count from a transaction's id. Later ones are greater."""
+    return [int(number) for number in re.findall(r"\d+", txn)]
 
 
 class Participant(Node):
@@ -18,22 +32,23 @@ class Participant(Node):
         self.cells: dict[str, Json] = {}
         self.prepared: dict[str, Prepared] = {}  # the transactions that it voted yes on, until their outcome
         self.outcomes: dict[str, str] = {}
+        self.forgotten_up_to: list[int] = []  # the highest serial number whose outcome was dropped
 
     def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
         """Run the actions on a copy of the cells, and vote."""
-        if txn in self.outcomes or txn in self.prepared:
+        if txn in self.outcomes or txn in self.prepared or self.may_have_forgotten(txn):
             return
         values = {f"{key}/{cell}": self.cells.get(f"{key}/{cell}") for _, _, cell, _ in actions}
-        if any(values.keys() & held.keys() for held, _ in self.prepared.values()):
+        if any(values.keys() & other.values.keys() for other in self.prepared.values()):
             self.refuse_to_prepare(src, txn)
             return
         results = []
-        for at, f, cell, argument in actions:
+        for position, f, cell, argument in actions:
             if not fits(f, values[f"{key}/{cell}"], argument):
                 self.refuse_to_prepare(src, txn)
                 return
             values[f"{key}/{cell}"], result = act(f, values[f"{key}/{cell}"], argument)
-            results.append([at, result])
+            results.append([position, result])
         self.prepare(txn, values, results)
 
     def refuse_to_prepare(self, coordinator: str, txn: str) -> None:
@@ -48,14 +63,16 @@ class Participant(Node):
 
     def wrote_prepared(self, txn: str, values: dict[str, Json], results: list[Json]) -> None:
         """Hold the cells, and vote until the outcome is known."""
-        self.prepared[txn] = values, results
+        self.prepared[txn] = Prepared(values, results)
         self.note("voted", txn=txn, yes=True)
         self.timer("vote", txn, delay=0)
 
     def when_vote(self, txn: str) -> None:
         """Vote yes. A repeated vote is a query for the outcome."""
         if txn in self.prepared:
-            self.send(self.of_role("coordinator"), "vote", txn=txn, yes=True, results=self.prepared[txn][1])
+            self.send(
+                self.of_role("coordinator"), "vote", txn=txn, yes=True, results=self.prepared[txn].results
+            )
             self.timer("vote", txn, delay=self.settings["retry"])
 
     def on_decision(self, src: str, txn: str, outcome: str) -> None:
@@ -68,6 +85,29 @@ class Participant(Node):
     def wrote_outcome(self, txn: str, outcome: str) -> None:
         """Apply or discard the prepared values, and unlock the cells."""
         self.outcomes[txn] = outcome
-        values, _ = self.prepared.pop(txn, ({}, []))
-        self.cells.update(values if outcome == "commit" else {})
+        prepared = self.prepared.pop(txn, None)
+        if prepared and outcome == "commit":
+            self.cells.update(prepared.values)
         self.note("decided", txn=txn, outcome=outcome)
+
+    # Compaction.
+
+    def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
+        """Keep the cells and the transactions in doubt. Of the others, keep only the highest number."""
+        self.forgotten_up_to = max([self.forgotten_up_to, *map(serial_number, self.outcomes)])
+        self.outcomes.clear()
+        state = {"cells": self.cells, "prepared": self.prepared, "forgotten_up_to": self.forgotten_up_to}
+        return [("snapshot", state)]
+
+    def may_have_forgotten(self, txn: str) -> bool:
+        """Ignore a prepare that may be a late copy, which would commit twice. If it isn't, it times out."""
+        return bool(self.forgotten_up_to) and serial_number(txn) <= self.forgotten_up_to
+
+    def wrote_snapshot(
+        self, cells: dict[str, Json], prepared: dict[str, list[Json]], forgotten_up_to: list[int]
+    ) -> None:
+        """Hold the cells of the transactions in doubt again."""
+        self.cells, self.forgotten_up_to = cells, forgotten_up_to
+        self.note("restored", in_doubt=list(prepared))
+        for txn, (values, results) in prepared.items():
+            self.wrote_prepared(txn, values, results)

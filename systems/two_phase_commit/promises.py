@@ -40,5 +40,12 @@ def doubts(run: Run) -> Iterator[tuple[NodeNote, int]]:
     known: dict[tuple[str, str], int] = {}
     for note in run.known("decided"):
         known.setdefault((note.node, note.fields["txn"]), note.time)
+    restarts = list(run.known("restored"))
     for voted in run.noted("voted", yes=True):
-        yield voted, known.get((voted.node, voted.fields["txn"]), run.ended)
+        txn = voted.fields["txn"]
+        if (voted.node, txn) in known:
+            yield voted, known[voted.node, txn]
+            continue
+        # A crash may lose the note of a decision, and a snapshot doesn't repeat it.
+        later = (note for note in restarts if note.node == voted.node and note.line > voted.line)
+        yield voted, next((note.time for note in later if txn not in note.fields["in_doubt"]), run.ended)

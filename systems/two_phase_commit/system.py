@@ -15,8 +15,9 @@ class TwoPhaseCommit(System):
     client = Transactions(again_on=(ABORT,))
     workloads = ("bank", "list-append", "rw-register", "long-fork")
     takes = "all"
-    settings = {"vote_timeout": 0.3, "retry": 0.1}
-    variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5)}
+    settings = {"vote_timeout": 0.3, "retry": 0.1, "compact_after": 1000}
+    bounded_log = True
+    variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5), "compact_after": (5, 40)}
     promises = ("strict-serializable", "atomic-commitment", "./promises.py:BlocksOnlyWithoutCoordinator")
     tolerates = (*System.tolerates, "reorder", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock

@@ -116,7 +116,8 @@ def test_a_hint_to_a_node_that_can_not_be_asked_is_passed_over():
 
 def test_an_answer_comes_with_who_gave_it_and_after_how_many_attempts():
     told = inquire(Answering(None, None, {"type": "turn_ok", "at": 5}))
-    assert told == [({"answer": {"type": "turn_ok", "at": 5}, "node": "n2", "attempts": 3}, None, 0)]
+    answer = {"answer": {"type": "turn_ok", "at": 5}, "node": "n2", "attempts": 3}
+    assert told == [({**answer, "asked_at": 0, "answered_at": 0}, None, 0)]
 
 
 def test_no_node_is_given_longer_than_there_is_time_left():

@@ -64,7 +64,8 @@ def test_every_seeded_bug_has_a_replay(system):
 def test_a_replay_is_short_enough_to_be_read(file):
     case = read_replay(file).case
     assert case.operations is not None
-    # Shares are judged by dozens of requests, which are all alike.
-    assert len(case.operations) <= (100 if case.bugs == ("forgotten-weight",) else 10)
+    # Shares and the length of a log are judged by many requests, which are all alike.
+    most = {("forgotten-weight",): 100, ("compaction-waits-forever",): 185}
+    assert len(case.operations) <= most.get(case.bugs, 10)
     assert len(case.plan.faults) + len(case.crash_points) <= 6
     assert len(case.overrides) <= 10

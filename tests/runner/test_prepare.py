@@ -112,7 +112,7 @@ def test_a_number_of_nodes_is_for_the_role_that_can_have_another_size(system, te
         ("raft", "voter=3", "there is server"),
         ("two-phase-commit", "coordinator=2", "has a fixed size of 1"),
         ("kv", "3", "has a fixed size of 1"),  # three of them are no store, but three stores
-        ("raft", "2", "at least 3 members, not 2"),
+        ("multipaxos", "2", "at least 3 members, not 2"),
     ],
 )
 def test_a_size_that_a_system_can_not_have_is_refused_with_what_it_has(system, nodes, words):

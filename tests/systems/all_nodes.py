@@ -115,6 +115,15 @@ class AllNodes:
         node.tell(TimerFired(found))
         self.collect(name)
 
+    def campaign(self, name):
+        """Let a server of Multi-Paxos win a pre-vote, after a silence in which all lose their leader."""
+        for node in self.nodes.values():
+            node.time += 2 * SECOND
+        for leader in [other for other, node in self.nodes.items() if node.node.leads]:
+            self.time_out(leader, "beat")
+        self.time_out(name, "no_leader")
+        self.deliver(only=("request_prevote", "prevote"))
+
     def tick(self):
         """Let a moment pass on all nodes."""
         self.time += int(TICK * SECOND)

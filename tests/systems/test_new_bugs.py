@@ -29,7 +29,7 @@ def paxos_one_ballot(cluster):
 
 
 def elect(cluster, leader, voter):
-    cluster.time_out(leader, "no_leader")
+    cluster.campaign(leader)
     cluster.talk(leader, voter)
     assert cluster.nodes[leader].node.leads
 
@@ -66,7 +66,7 @@ def multipaxos_old_acceptances(cluster):
     cluster.lose()
     cluster.time_out("n1", "ask")
     cluster.talk("n1", "n3")  # n1 learns that it was outbid
-    cluster.time_out("n1", "no_leader")
+    cluster.campaign("n1")
     cluster.slow_disks.add("n1")
     cluster.talk("n1", "n3")
     cluster.power_cut("n1")

@@ -176,16 +176,16 @@ def paxos_acceptances_add_up(system):
 
 def multipaxos_stale_promise(system):
     cluster = AllNodes(system)
-    cluster.time_out("n1", "no_leader")
+    cluster.campaign("n1")
     cluster.arrive(cluster.take("n2", "prepare"))
     late = cluster.take("n1", "promise")
     cluster.lose()
-    cluster.time_out("n3", "no_leader")
+    cluster.campaign("n3")
     cluster.talk("n3", "n2")
     for request in (("write", "Y"), ("read",)):
         cluster.ask("n3", *request)
         cluster.talk("n3", "n2")
-    cluster.time_out("n1", "no_leader")
+    cluster.campaign("n1")
     cluster.lose()
     cluster.arrive(late)
     cluster.ask("n1", "write", "X")

@@ -22,6 +22,8 @@ correctly make a follower replace it before it comes back.
 `snapshot-installed` it ends at `last`. `truncated` counts only if the node's next note is in the same
 incarnation and is not `appended`; otherwise the entries may have been put back at once.
 
+A server whose `recovered` has `new_disk` is another machine under the same name, and has stored nothing yet.
+
 Nothing is concluded from lost notes: an entry that was never noted as held is not reported as lost.
 """
 
@@ -64,6 +66,8 @@ def _lost(spans: Sequence[LogSpan], commits: Mapping[int, Mapping[Digest, Commit
     held: dict[int, _Held] = {}
     end = 0
     for span in spans:
+        if span.note.fields.get("new_disk") is True:
+            held.clear()
         first, entries = span.first, span.entries
         last = first + len(entries) - 1
         for index in range(first, end + 1):

@@ -90,7 +90,9 @@ class Clients:
             place = hostile.tried % len(hostile.bodies)
             self._sessions += place == 0
             hostile.tried += 1
-            self.send(f"{HOSTILE}:{node}:{self._sessions}", node, hostile.bodies[place])
+            session, body = f"{HOSTILE}:{node}:{self._sessions}", hostile.bodies[place]
+            # After a higher number, a node would ignore it as a late copy.
+            self.send(f"{session}:{place}" if body.get("msg_id", 1) < 1 else session, node, body)
             self._queue.at(self._queue.time + PAUSE, self._pester, node, hostile)
 
     def receive(self, source: str, client: str, body: Any, number: int) -> None:

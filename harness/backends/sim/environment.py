@@ -53,6 +53,14 @@ class Adversary(Struct, frozen=True, forbid_unknown_fields=True):
     until: Count
 
 
+class SlowLink(Struct, frozen=True, array_like=True):
+    """Each message from `source` to `destination` takes `delay` longer than the network's latency."""
+
+    source: str
+    destination: str
+    delay: Count
+
+
 class Network(Struct, frozen=True, forbid_unknown_fields=True):
     """How messages travel. A message takes `latency` and up to `spread` more, uniformly.
 
@@ -70,6 +78,14 @@ class Network(Struct, frozen=True, forbid_unknown_fields=True):
     reorder: Share = 0.0
     adversary: Adversary | UnsetType = UNSET
     """Left out of files if unset."""
+    slow_links: tuple[SlowLink, ...] | UnsetType = UNSET
+    """Left out of files if unset."""
+
+    @property
+    def longest_latency(self) -> int:
+        """How long a message may take on the slowest link."""
+        slowest_link = max((link.delay for link in self.slow_links or ()), default=0)
+        return self.latency + self.spread + self.tail_latency + slowest_link
 
 
 class Disk(Struct, frozen=True, forbid_unknown_fields=True):

@@ -89,7 +89,7 @@ class Cut(NamedTuple):
 class SimulatedDisk:
     """The records of one node. `torn` is the text of a last record that was partly written."""
 
-    __slots__ = ("delay", "lose_syncs", "pending", "records", "torn")
+    __slots__ = ("delay", "is_original", "lose_syncs", "pending", "records", "torn")
 
     def __init__(self) -> None:
         self.records: list[Any] = []
@@ -97,6 +97,7 @@ class SimulatedDisk:
         self.torn: str | None = None
         self.lose_syncs = False
         self.delay = 0
+        self.is_original = True
 
     def write(self, effect: Persist | Replace) -> None:
         """Buffer a record, or a new log, until the next sync."""
@@ -144,7 +145,7 @@ class SimulatedDisk:
             return 0
         if how == "wipe":
             gone = len(self.records)
-            self.records, self.torn = [], None
+            self.records, self.torn, self.is_original = [], None, False
             return gone
         self.records[below(stream(seed, "rot"), 0, len(self.records))] = ROTTEN
         return 1

@@ -96,6 +96,7 @@ class Schedule:
         self._seed = seed
         self._network = network
         self._latency, self._spread = network.latency, network.spread
+        self._link_delays = {(link.source, link.destination): link.delay for link in network.slow_links or ()}
         self._has_defects = bool(network.loss or network.duplicate or network.reorder or network.tail)
         shares = (network.loss, network.tail, network.reorder, network.duplicate)
         self._shares = tuple(round(share * SHARE) for share in shares)
@@ -149,7 +150,8 @@ class Schedule:
         if is_lost or is_left_out:
             return self._apply_override(Override(Address(source, destination, kind, ordinal), None), now)
 
-        arrival = now + self._latency
+        link_delay = self._link_delays.get((source, destination), 0) if self._link_delays else 0
+        arrival = now + self._latency + link_delay
         if self._spread:
             arrival += below(lane.key, ordinal * SLOTS, self._spread)
         if is_in_tail:

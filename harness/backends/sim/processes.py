@@ -133,6 +133,7 @@ class Processes:
         records, torn = recovered
         try:
             host.node = host.build()
+            host.node.has_original_disk = host.disk.is_original
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, "its construction", error)
             return False

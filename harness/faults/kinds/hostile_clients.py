@@ -4,6 +4,8 @@ Hostile clients know the protocol and have their own name and token, but no perm
 count and log all their messages, without affecting other clients. The messages are derived from those of
 normal clients and members:
 
+    misnumbered  a valid request whose `msg_id` is huge; or is below 1, as the first of a session of its own
+    extreme      a request whose numbers are so large that their sum overflows
     incomplete   a request without one of its fields
     mistyped     a request or message with a wrong value in a field, at any depth
     posing       a message between members, sent both as a request and as a message
@@ -27,7 +29,7 @@ from ..evidence import Evidence, hostile_requests_refused
 from ..targets import ClusterView, MessageSamples, resolve
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from random import Random
 
     from ..plan import PlannedFault
@@ -47,8 +49,9 @@ GARBAGE: Sequence[Any] = (
     {},
     {"": {}},
 )
+LARGEST_NUMBER, LARGEST_ID = 1.7e308, 2**63 - 1
 MAX_BODIES = 80
-"""The maximum number of bodies per session. More would only add load."""
+"""The maximum number of malformed bodies per session. More would only add load."""
 
 
 @dataclass(frozen=True)
@@ -66,10 +69,15 @@ class HostileClients(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Start the clients. Refused attempts are the evidence that the fault took effect."""
         nodes = resolve(entry, view, random, default=len(view.nodes))
-        every = list(hostile_bodies(view.cluster.message_samples(), random))
+        samples = view.cluster.message_samples()
+        every = list(hostile_bodies(samples, random))
         chosen = random.sample(every, min(MAX_BODIES, len(every)))
-        bodies = tuple(
-            {**body, "msg_id": number} if "msg_id" in body else body for number, body in enumerate(chosen, 1)
+        valid = [_with_own_key(request) for request in samples.requests if "key" in request]
+        extreme = [_with_largest_numbers(request) for request in valid]
+        bodies = (
+            *_numbered([*chosen, *extreme, *extreme]),
+            *({**request, "msg_id": number} for number in (0, -1) for request in valid),
+            *({**request, "msg_id": LARGEST_ID} for request in valid[:1]),
         )
         return Injection(
             nodes=nodes,
@@ -82,7 +90,7 @@ class HostileClients(Fault):
 def hostile_bodies(message_samples: MessageSamples, random: Random) -> Iterator[dict[str, Any]]:
     """Yield messages that nodes must refuse. Those without `msg_id` pose as messages between members."""
     for request in message_samples.requests:
-        honest = {**request, **({"key": KEY} if "key" in request else {})}
+        honest = _with_own_key(request)
         for name in sorted(honest.keys() - {"type", "msg_id"}):
             yield {each: value for each, value in honest.items() if each != name}
         for name in sorted(honest.keys() - {"type", "msg_id", "key"}):
@@ -100,6 +108,23 @@ def hostile_bodies(message_samples: MessageSamples, random: Random) -> Iterator[
     for kind in ("no-such-thing", "", "x" * 10_000):
         yield {"type": kind, "msg_id": 0}
     yield {"type": "error", "code": 0, "in_reply_to": 1}
+
+
+def _numbered(bodies: Sequence[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    for number, body in enumerate(bodies, 1):
+        yield {**body, "msg_id": number} if "msg_id" in body else body
+
+
+def _with_own_key(request: Mapping[str, Any]) -> dict[str, Any]:
+    return {**request, **({"key": KEY} if "key" in request else {})}
+
+
+def _with_largest_numbers(value: Any) -> Any:
+    if isinstance(value, list):
+        return [_with_largest_numbers(item) for item in value]
+    if isinstance(value, dict):
+        return {name: _with_largest_numbers(item) for name, item in value.items()}
+    return LARGEST_NUMBER if type(value) is int else value
 
 
 def _corrupted(value: Any, random: Random) -> Any:

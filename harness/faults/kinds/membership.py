@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
 
 from ...errors import UsageError
 from ..actions import Ask
@@ -19,12 +20,17 @@ GROUP_TARGETS = ("all", "majority", "minority", "others")
 """Targets that are more than one server."""
 
 
+@dataclass(frozen=True)
 class Membership(Fault):
     """One node is removed from the cluster, and is added again when the fault ends.
 
     A node in Python keeps running meanwhile, so it may go on calling elections. The requests to remove it and
     to add it are repeated until they are answered, so they must do no harm if they arrive twice. A server's
     adapter needs the methods `remove_node` and `add_node`.
+
+    Among nodes in Python, the leader is asked first. If `add_through` is "cut-off", the addition goes first
+    to a node that a partition has cut off, which may be a deposed leader. If the nodes note
+    `members-committed` with an `index` and the `members`, their answers are checked against those notes.
     """
 
     name = "membership"
@@ -32,6 +38,7 @@ class Membership(Fault):
     by_hand = ("remove {nodes} from the cluster and empty its data folder", "add it again")
     minimum_nodes = 2
     needs = "membership"
+    add_through: Literal["leader", "cut-off"] = "leader"
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw the leader and a random server in turn."""
@@ -49,11 +56,16 @@ class Membership(Fault):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Remove the target, a random server by default."""
         nodes = resolve(entry, view, random, default=1)
+        cut_off = min(view.cut_off, default=None) if self.add_through == "cut-off" else None
+
+        def change(kind: str, server: str, first: str | None = None) -> Ask:
+            return Ask(view.cluster.leaders[0], {"type": kind, "server": server}, f"{kind}_ok", first)
+
         return Injection(
             nodes=nodes,
             lost=nodes,
-            begin=tuple(_change(view.cluster.leaders[0], "remove_server", node) for node in nodes),
-            end=tuple(_change(view.cluster.leaders[0], "add_server", node) for node in nodes),
+            begin=tuple(change("remove_server", node) for node in nodes),
+            end=tuple(change("add_server", node, cut_off) for node in nodes),
             took_effect=Evidence(answered("begin")),
             has_ended=Evidence(answered("end")),
         )
@@ -64,7 +76,3 @@ def check_one_target(entry: PlannedFault) -> None:
     several = isinstance(entry.target, tuple) and len(entry.target) > 1
     if several or str(entry.target).partition(" of ")[0] in GROUP_TARGETS:
         raise UsageError(f"{entry.id}: membership changes one server at a time; name one as the target.")
-
-
-def _change(leader: str, kind: str, server: str) -> Ask:
-    return Ask(leader, {"type": kind, "server": server}, answered=f"{kind}_ok")

@@ -6,6 +6,9 @@ The other members are *outsiders*. A system that tolerates outsiders must serve 
 other system must serve only if each outsider is either fully linked with the healthy members or cut off from
 them in both directions.
 
+A system whose followers only redirect (`System.redirects_clients`) need not serve while an outsider that
+clients can't reach is linked with a healthy member. It may be the leader, and has no reason to step down.
+
 Not every subset needs testing. Healthy sets are closed under removal, and `serves` is monotone, so the
 largest sets decide: the maximal cliques of the link graph if outsiders are tolerated, and otherwise the
 classes of members with the same neighbours.
@@ -43,7 +46,10 @@ if TYPE_CHECKING:
 class Serving:
     """Finds the sets of members with which a system claims to serve. Answers of `serves` are cached."""
 
-    def __init__(self, members: Sequence[Member], system: type[System]) -> None:
+    def __init__(
+        self, members: Sequence[Member], system: type[System], *, with_any_outsiders: bool = False
+    ) -> None:
+        self._tolerates_outsiders = system.tolerates_outsiders or with_any_outsiders
         self._members = members
         self._system = system
         self._clients_need = frozenset(system.served_by(members))
@@ -79,11 +85,15 @@ class Serving:
         excused = (
             {end for link in strained if non_peers.isdisjoint(link) for end in link} if certain else set()
         )
-        excused.update(name for name in self._clients_need if not impaired.isdisjoint(_both(CLIENTS, name)))
+        unreachable = {name for name in self._clients_need if not impaired.isdisjoint(_both(CLIENTS, name))}
+        excused |= unreachable
+        if self._system.redirects_clients:
+            for hidden in unreachable - silent:
+                excused.update(name for name in alive if impaired.isdisjoint(_both(hidden, name)))
         healthy = [name for name in alive if name not in excused]
         if all(CLIENTS in link for link in impaired):
             return [frozenset(healthy)]
-        if self._system.tolerates_outsiders:
+        if self._tolerates_outsiders:
             return _cliques(healthy, impaired)
         return _alike(healthy, alive, impaired)
 

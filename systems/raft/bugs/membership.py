@@ -1,5 +1,6 @@
 """Seeded Raft bugs in membership changes."""
 
+from ...node import Request
 from ...system import SeededBugs
 from ..leader_state import Leadership
 from ..node import RaftNode
@@ -24,3 +25,12 @@ class EarlyConfigChange(RaftNode):
     def may_change_configuration(self, led: Leadership) -> bool:
         """Change it at once (removes: a current-term entry is committed first, Ongaro 2015)."""
         return True
+
+
+@BUGS.seed("R26", "ADMIN", "splitbrain 0.9.0; Ongaro's thesis, section 6.4", time_limit=10, on="sim", rate=30)
+class UnconfirmedMembers(RaftNode):
+    """A deposed leader confirms a change of members because its own configuration needs none."""
+
+    def confirm_unchanged(self, led: Leadership, request: Request) -> None:
+        """Answer at once (removes: the heartbeat round before an answer from local state, thesis 6.4)."""
+        self.confirm_change(request)

@@ -80,3 +80,12 @@ class DedupeNotInSnapshot(RaftNode):
     def snapshot_sessions(self) -> Mapping[str, tuple[int, Body]]:
         """Leave the sessions out (removes: they are part of the replicated state, thesis 6.3)."""
         return {}
+
+
+@BUGS.seed("R27", "GROWTH", "splitbrain 0.9.0; Ongaro's thesis, section 5.1", settings={"snapshot_after": 8})
+class CompactionWaitsForever(RaftNode):
+    """A leader takes no snapshot until a follower has caught up, which a distant one never does."""
+
+    def is_compaction_overdue(self) -> bool:
+        """Go on waiting (removes: the limit on the length of the log)."""
+        return False

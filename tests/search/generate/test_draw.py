@@ -132,7 +132,7 @@ def test_a_system_of_one_node_is_drawn_with_one():
     ("system", "limits", "said"),
     [
         ("kv", Limits(nodes="1", faults=("partition",)), "partition needs at least 2 nodes"),
-        ("raft", Limits(nodes="2"), "needs at least 3 members, not 2"),
+        ("multipaxos", Limits(nodes="2"), "needs at least 3 members, not 2"),
         ("raft", Limits(faults=("earthquake",)), "no fault 'earthquake'"),
         ("raft", Limits(workload="banks"), "no workload 'banks'"),
     ],

@@ -38,9 +38,13 @@ class Server(OneNode):
         self.sent = [each for each in self.sent if each[1]["type"] != kind]
         return [tuple(body[name] for name in names) for body in found]
 
+    def campaign(self):
+        """Let it time out, and get the pre-vote of n2."""
+        return self.wait(0.9).settle().hear("n2", "prevote", highest=[0, ""]).settle()
+
     def elect(self, *accepted):
         """Let it lead, with what n2 says it accepted."""
-        self.wait(0.9).settle()
+        self.campaign()
         ballot = self.node.highest
         self.hear("n2", "promise", ballot=ballot, accepted=list(accepted)).settle()
         return ballot
@@ -60,7 +64,7 @@ def write(value, msg_id=1, client="c9"):
 def test_a_server_that_hears_no_leader_asks_for_promises_for_all_slots_at_once():
     """3: a newly chosen leader executes phase 1 for infinitely many instances."""
     node = Server()
-    node.hear("n2", "chosen", first=1, commands=[write(1)]).wait(0.9).settle()
+    node.hear("n2", "chosen", first=1, commands=[write(1)]).campaign()
     assert node.told("prepare", "ballot", "first")[-1] == ([node.node.highest[0], "n1"], 2)
 
 
@@ -68,7 +72,7 @@ def test_a_server_that_hears_its_leader_does_not():
     node = Server()
     for _ in range(20):
         node.hear("n2", "heartbeat", ballot=[1, "n2"], done=0).wait(0.1)
-    assert node.told("prepare", "ballot") == []
+    assert node.told("request_prevote", "first") == []
 
 
 @pytest.mark.parametrize(
@@ -152,10 +156,10 @@ def test_what_was_promised_and_accepted_survives_a_crash():
 
 def test_no_ballot_is_used_in_two_lives():
     """2.5."""
-    node = Server().wait(0.9).sync()
+    node = Server().campaign()
     first = node.told("prepare", "ballot")
     assert first
-    assert first[-1] < node.power_cut().wait(0.9).sync().told("prepare", "ballot")[0]
+    assert first[-1] < node.power_cut().campaign().told("prepare", "ballot")[0]
 
 
 @pytest.mark.parametrize(("bugs", "done"), [((), [1]), (("P8",), [1, 3])], ids=["correct", "P8"])

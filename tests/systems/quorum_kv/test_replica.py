@@ -109,13 +109,13 @@ def test_nobody_is_told_that_a_value_is_stored_before_it_is_durable():
     assert node.sent[-1][1]["newest"] == [[1, "a"], 7]
 
 
-def test_who_does_not_answer_is_asked_again_but_less_and_less_often():
+def test_who_does_not_answer_is_asked_again_less_and_less_often_but_every_second():
     node = read(replica(), NOTHING)
     before = len(node.sent)
     node.wait(10)
     again = [dest for dest, _ in node.sent[before:]]
     assert set(again) == {"n2", "n3", "n4", "n5"}
-    assert 4 * 5 <= len(again) <= 4 * 8
+    assert again.count("n2") == 12  # after 0.1, 0.3, 0.7 and 1.5 s, and then every second
 
 
 def test_an_answer_to_an_earlier_life_counts_for_nothing():

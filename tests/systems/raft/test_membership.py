@@ -121,14 +121,16 @@ def test_no_change_before_an_entry_of_the_leaders_own_term_is_committed(solo):
     assert ask(server, "remove", "n5") == []
 
 
-def test_a_change_that_is_done_is_confirmed_again(leader):
-    """4: an administrator that heard nothing asks again."""
-    assert ask(leader, "add", "n5") == [(1, "add_server_ok")]
-    ask(leader, "remove", "n5", 2)
+@pytest.mark.parametrize(("change", "server"), [("add", "n4"), ("remove", "n5"), ("remove", "nobody")])
+def test_a_change_that_is_done_is_confirmed_again_once_a_majority_has_answered(leader, change, server):
+    """4: an administrator that heard nothing asks again. 6.4: the leader may have been deposed."""
+    ask(leader, "remove", "n5")
     flush(leader)
     leader.acknowledge("n2", "n3")
-    assert ask(leader, "remove", "n5", 3) == [(3, "remove_server_ok")]
-    assert ask(leader, "remove", "nobody", 4) == [(4, "remove_server_ok")]
+    assert ask(leader, change, server, 2) == []
+    assert leader.of(Reply, leader.acknowledge("n2")) == []
+    [reply] = leader.of(Reply, leader.acknowledge("n3"))
+    assert reply.body == {"type": f"{change}_server_ok"}
     assert leader.node.log.last_index == 2
 
 

@@ -1,0 +1,101 @@
+"""Checks the answers to an administrator: what a node confirms was true while the request was open.
+
+That is linearizability, with the nodes' notes in the place of reads. Nodes note each committed version of the
+set that the requests change, with a number that rises, before they act on it. A version is in force from its
+first note until the first note of a higher one. A system without such notes is not checked.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.checkers.protocols.notes import cited_notes
+from splitbrain.checkers.result import CheckResult, Violation
+
+from .rules.objections import seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote, Run
+
+    from ..faults.occurrence import FaultRecord
+
+CHECK, KIND = "administration", "ADMIN"
+
+
+class AdministeredSet(NamedTuple):
+    """The requests that change a set and their `argument`, and the note of a version with its two fields."""
+
+    add: str
+    remove: str
+    argument: str
+    note: str
+    number: str
+    elements: str
+
+
+SETS = (
+    AdministeredSet("add_server", "remove_server", "server", "members-committed", "index", "members"),
+    AdministeredSet("join", "leave", "group", "placed", "number", "groups"),
+)
+
+
+class Version(NamedTuple):
+    """A committed version of a set. It was first noted between `earliest` and `latest`."""
+
+    number: int
+    elements: Sequence[str]
+    earliest: int
+    latest: int
+    note: NodeNote
+
+
+def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckResult]:
+    """Return the result, if any request was confirmed and the nodes have noted what it changes."""
+    confirmed = [
+        seen for fault in faults for seen in fault.evidence if "answered_at" in seen.get("outcome", ())
+    ]
+    results: list[Violation | None] = []
+    for changed in SETS:
+        requests = [seen for seen in confirmed if seen["body"].get("type") in (changed.add, changed.remove)]
+        if requests and (versions := _versions(run, changed)):
+            results += [_refute(seen["body"], seen["outcome"], changed, versions) for seen in requests]
+    if not results:
+        return []
+    violations = [violation for violation in results if violation]
+    reason = violations[0].summary if violations else "Each change that a node confirmed had been made."
+    return [CheckResult(CHECK, not violations, "notes", reason, violations)]
+
+
+def _versions(run: Run, changed: AdministeredSet) -> list[Version]:
+    versions: dict[int, Version] = {}
+    for note in sorted(run.known(changed.note), key=lambda note: note.time):
+        number, elements = note.fields.get(changed.number), note.fields.get(changed.elements)
+        if type(number) is int and isinstance(elements, list | tuple):
+            margin = run.margins.get(note.node, 0)
+            noted = Version(number, elements, note.time - margin - note.margin, note.time + margin, note)
+            first = versions.get(number, noted)
+            versions[number] = first._replace(earliest=min(first.earliest, noted.earliest))
+    return [versions[number] for number in sorted(versions)]
+
+
+def _refute(
+    request: Mapping[str, Any], outcome: Mapping[str, Any], changed: AdministeredSet, versions: list[Version]
+) -> Violation | None:
+    """Return the violation if no version that may have been in force agrees with a confirmation."""
+    element, adds = request.get(changed.argument), request["type"] == changed.add
+    oldest = max((version.number for version in versions if version.latest < outcome["asked_at"]), default=0)
+    possible = [
+        version
+        for version in versions
+        if version.number >= oldest and version.earliest <= outcome["answered_at"]
+    ]
+    if not possible or any((element in version.elements) == adds for version in possible):
+        return None
+    summary = (
+        f"{outcome['node']} confirmed {request['type']} of {element} at {seconds(outcome['answered_at'])}, "
+        f"but {element} was {'not' if adds else 'still'} among the committed {changed.elements}."
+    )
+    cited = [(possible[-1].note, f"these {changed.elements} are committed")]
+    return Violation(KIND, summary, {"notes": cited_notes(cited), "time": outcome["answered_at"]})

@@ -1,0 +1,41 @@
+"""Checks a system's claim that its logs stay bounded, by the lengths that its nodes note."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.protocols.notes import cited_notes
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.systems.log_length import NOTE, SETTINGS, limit_for
+
+from ..verdict import Cause
+
+if TYPE_CHECKING:
+    from splitbrain.systems.promise import Run
+    from splitbrain.systems.system import System
+
+CHECK, KIND = "bounded-log", "GROWTH"
+
+
+def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
+    """Return the result for a system with that claim, unless all logs stayed too short to be noted."""
+    if not system.bounded_log:
+        return []
+    if not any(type(member.settings.get(name)) is int for member in run.members for name in SETTINGS):
+        reason = (
+            f"{system.name} claims a bounded log, so it needs a whole number as its setting {SETTINGS[0]}."
+        )
+        return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
+    notes = list(run.known(NOTE))
+    if not notes:
+        return []
+    worst = max(notes, key=lambda note: note.fields["length"] - limit_for(note.fields["threshold"]))
+    length, threshold = worst.fields["length"], worst.fields["threshold"]
+    if length <= limit_for(threshold):
+        return [CheckResult(CHECK, True, "notes", "No log was seen to outgrow its limit.")]
+    summary = (
+        f"The log of {worst.node} grew to {length:,} entries. It is due for compaction after {threshold:,}, "
+        f"and may have at most {limit_for(threshold):,}."
+    )
+    evidence = {"notes": cited_notes([(worst, "its log is this long")]), "time": worst.time}
+    return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]

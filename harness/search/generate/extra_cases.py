@@ -1,0 +1,174 @@
+"""Simple cases that a seed runs beside its usual one. Each has one ingredient that dense faults would mask.
+
+    tiny            a few operations, a latency for each link, and several quick restarts in their midst
+    distant node    no fault, but one node far from the others, under a steady load and low thresholds
+    partial cut     a leader loses some of its links for longer than the system may take to recover
+    administrators  members are changed through a new leader, and through the old one that doesn't know yet
+
+None is specific to a protocol. Together they take a small part of a search's time.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations, product
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from splitbrain.systems import log_length
+from splitbrain.systems.contract import MILLISECOND, SECOND
+from splitbrain.systems.external import OWN_PROCESS
+
+from ...backends.capabilities import any_can
+from ...backends.sim.environment import Disk, Environment, Network, SlowLink
+from ...backends.sim.overrides import CrashPoint
+from ...faults.plan import Plan, PlannedFault
+from ...judging.rules.thresholds import PATIENCE_FACTOR
+from ...spec.run_spec import RunSpec, places
+from .cases import MIN_SURVIVABLE_SIZE, draw_settings
+from .distributions import TIMEOUTS, draws
+from .faults import SLACK
+from .scenarios import SETTLED
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from .distributions import Draws
+    from .space import Space
+
+TINY_CASES, TINY_CASES_WITHOUT_PARTITIONS = 1, 10
+"""How many tiny cases each seed has. Without partitions, hardly any other case lets one node hear late."""
+PERIOD = 24
+"""One seed in so many has a case of each other kind."""
+NEAR_SECONDS, FAR_SECONDS = (0.0005, 0.01), (0.05, 0.28)
+"""The latencies of most links, and of one or two: about a retry timer, and less than a usual timeout."""
+CRASHING_KINDS, CRASHING_EFFECTS, FIRST_EFFECTS = 0.35, 0.4, 4
+"""This share of the kinds of effects is followed by a crash, in that share of their first occurrences."""
+STEADY_SECONDS, STEADY_LOAD = 3.0, 3
+"""A node is distant for so long, under so many times the operations of a usual case."""
+ADMINISTRATOR_ROUNDS = 3
+SUCCESSION_SECONDS = (0.4, 0.9)
+"""About so long after a leader was cut off, most systems have another."""
+
+
+def extra_cases(space: Space, seed: int) -> list[RunSpec]:
+    """Return the extra cases of a seed. Whole programs have none, since they take too long to start."""
+    system, nodes = space.described, [role.node for role in space.described.roles.values()]
+    is_cluster = sum(max(sizes) for sizes in space.sizes().values()) > 1
+    if not is_cluster or space.has_python_programs or space.aimed or any_can(nodes, OWN_PROCESS):
+        return []
+    can_cut_leader = bool(system.leaders) and "partition" in space.faults
+    kinds: list[Callable[[Space, RunSpec, Draws], RunSpec]] = []
+    if space.vocabulary.messages and space.faults.keys() & {"kill", "power-cut"}:
+        kinds += [_tiny] * (TINY_CASES if "partition" in space.faults else TINY_CASES_WITHOUT_PARTITIONS)
+    if seed % PERIOD == 7 and can_cut_leader:
+        kinds.append(_partial_cut)
+    if seed % PERIOD == 13 and can_cut_leader and "membership" in space.faults:
+        kinds.append(_administrators)
+    if seed % PERIOD == 19 and system.bounded_log:
+        kinds.append(_distant_node)
+    cases = []
+    for number, kind in enumerate(kinds):
+        random = draws(seed, "extra", number)
+        cases.append(space.with_mix(kind(space, _calm_case(space, seed, random), random)))
+    return cases
+
+
+def _calm_case(space: Space, seed: int, random: Draws) -> RunSpec:
+    """Return a case without faults, on the smallest cluster that is more than a pair of nodes."""
+    system, sizes = space.described, space.sizes()
+    wanted = MIN_SURVIVABLE_SIZE if len(sizes) == 1 or system.leaders else 2
+    counts = {role: min(allowed, key=lambda size: abs(size - wanted)) for role, allowed in sizes.items()}
+    return RunSpec(
+        system=space.system,
+        bugs=space.bugs,
+        promises=space.limits.promises,
+        members=places(system.members(counts)),
+        workload=next(iter(space.workloads)),
+        seed=seed,
+        plan=Plan(random.getrandbits(32), SETTLED, recovery=0.0),
+        probes=False,
+        settings=space.settings,
+        patience=PATIENCE_FACTOR * system.recovery,
+        environment=Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND)),
+    )
+
+
+def _with_slow_links(case: RunSpec, seconds: dict[tuple[str, str], float], duration: float) -> RunSpec:
+    """Return a case that lasts `duration`, after which its links are quick and it has to serve."""
+    links = tuple(SlowLink(*link, round(delay * SECOND)) for link, delay in seconds.items())
+    network = replace(case.environment.network, slow_links=links)
+    environment = replace(case.environment, network=network, settles=round(duration * SECOND))
+    return replace(case, environment=environment, plan=replace(case.plan, duration=round(duration, 3)))
+
+
+def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Restart nodes right after the first effects of some kinds, so that all crashes meet one operation."""
+    duration = random.uniform(0.3, 0.6) + (SETTLED if space.described.leaders else 0.0)
+    links = {link: random.spread(*NEAR_SECONDS) for link in permutations(case.names, 2)}
+    links |= {link: random.uniform(*FAR_SECONDS) for link in random.sample(list(links), random.randint(1, 2))}
+    varied = draw_settings(space.described.variations, random) if random.sometimes(0.3) else {}
+    options = space.workloads[case.workload].options
+    return replace(
+        _with_slow_links(case, links, duration),
+        settings={**varied, **space.settings},
+        workload_options={"keys": 1} if type(options.get("keys")) is int else {},
+        concurrency=random.randint(1, 2),
+        rate=round(random.randint(2, 5) / duration, 2),
+        operation_timeout=max(TIMEOUTS),
+        crash_points=tuple(_early_crashes(space, case.names, random)),
+    )
+
+
+def _early_crashes(space: Space, nodes: tuple[str, ...], random: Draws) -> Iterator[CrashPoint]:
+    """Crash nodes after they have sent something: others then act on what a crashed node has said."""
+    crashes = [name for name in ("kill", "power-cut") if name in space.faults]
+    for message, _ in space.vocabulary.messages:
+        if not random.sometimes(CRASHING_KINDS):
+            continue
+        for node, ordinal in product(nodes, range(FIRST_EFFECTS)):
+            if random.sometimes(CRASHING_EFFECTS):
+                power, lasts = (
+                    random.choice(crashes) == "power-cut",
+                    round(random.spread(0.001, 0.05) * SECOND),
+                )
+                yield CrashPoint(node, f"send {message}", ordinal, power, lasts, random.getrandbits(32))
+
+
+def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Keep one node behind the others all the time. What they hold back for it must not pile up."""
+    distant, delay = random.choice(case.names), random.uniform(0.03, 0.15)
+    links = {link: delay for link in permutations(case.names, 2) if distant in link}
+    variations = space.described.variations
+    thresholds = {name: min(variations[name]) for name in log_length.SETTINGS if variations.get(name)}
+    return replace(
+        _with_slow_links(case, links, STEADY_SECONDS),
+        settings={**thresholds, **space.settings},
+        rate=round(STEADY_LOAD * space.workloads[case.workload].most_operations / STEADY_SECONDS, 2),
+    )
+
+
+def _partial_cut(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Let a leader only send or only receive. If the system claims so, the others must go on without it."""
+    leader, lasts = random.choice(sorted(space.described.leaders)), round(SLACK * case.patience, 3)
+    how = {"shape": "one-way", "direction": random.choice(["in", "out"])}
+    cut = PlannedFault("partition-1", "partition", lasts, SETTLED, target=leader, parameters=how)
+    return replace(case, plan=replace(case.plan, duration=round(SETTLED + lasts, 3), faults=(cut,)))
+
+
+def _administrators(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Cut off one leader after the other. Ask its successor to remove a node, and then it to add that."""
+    leader = next(iter(space.described.leaders))
+    faults = []
+    for number in range(1, ADMINISTRATOR_ROUNDS + 1):
+        at = round(SETTLED + (number - 1) * 1.5, 3)
+        asked_at = round(at + random.uniform(*SUCCESSION_SECONDS), 3)
+        lasts, how = round(random.uniform(0.01, 0.04), 3), {"add_through": "cut-off"}
+        faults += [
+            PlannedFault(f"partition-{number}", "partition", 1.2, at, None, leader, {"shape": "one-node"}),
+            PlannedFault(f"membership-{number}", "membership", lasts, asked_at, None, "one", how),
+        ]
+    # In a cluster of three, the removal could not be committed without the old leader.
+    largest = space.described.members({role: sizes[-1] for role, sizes in space.sizes().items()})
+    plan = replace(case.plan, duration=round(at + 1.5, 3), faults=tuple(faults))
+    return replace(case, members=places(largest), plan=plan)

@@ -1,0 +1,84 @@
+"""Claims beside consistency: answers to administrators, bounded logs, and which outages are excused."""
+
+import json
+
+import pytest
+
+from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.judging.administration import check_administration
+from splitbrain.judging.log_growth import check_log_growth
+from splitbrain.main import main
+from splitbrain.systems import Role
+from splitbrain.systems.kv import KvSystem
+from splitbrain.systems.kv.node import KvNode
+from splitbrain.systems.promise import NodeNote, Run
+from tests.systems.one_node import OneNode
+
+
+@pytest.mark.parametrize(
+    ("kind", "asked_at", "answered_at", "margin", "valid"),
+    [
+        ("add_server", 110, 120, 0, False),
+        ("add_server", 110, 120, 15, True),
+        ("add_server", 90, 120, 0, True),
+        ("add_server", 110, 210, 0, True),
+        ("remove_server", 50, 90, 0, False),
+        ("remove_server", 50, 110, 0, True),
+    ],
+)
+def test_a_confirmed_change_was_true_while_it_was_asked_for(kind, asked_at, answered_at, margin, valid):
+    notes = [
+        NodeNote("n1", index, 100 * index, "members-committed", {"index": index, "members": members})
+        for index, members in enumerate((["n1", "n2"], ["n1"], ["n1", "n2"]))
+    ]
+    outcome = {"node": "n1", "asked_at": asked_at, "answered_at": answered_at}
+    fault = FaultRecord(
+        "m", "membership", evidence=({"body": {"type": kind, "server": "n2"}, "outcome": outcome},)
+    )
+    [result] = check_administration(Run((), (), {"n1": notes}, margins={"n1": margin}), [fault])
+    assert result.valid is valid
+
+
+class NeverCompacts(KvNode):
+    def compact_state(self):
+        return None
+
+
+@pytest.mark.parametrize(("node_class", "valid"), [(KvNode, True), (NeverCompacts, False)])
+def test_a_log_that_grows_across_restarts_breaks_the_claim(node_class, valid):
+    class Claiming(KvSystem):
+        roles = {"server": Role(node_class)}
+        settings = {"compact_after": 60}
+        bounded_log = True
+
+    node, notes = OneNode(Claiming), []
+    for client in range(8):
+        for number in range(40):
+            node.hear(f"c{client}", "write", msg_id=number, key="k", value=number)
+        notes += [NodeNote("n1", 0, 0, *note) for note in node.notes]
+        node = node.kill()
+    [result] = check_log_growth(Claiming, Run(Claiming.members(), (), {"n1": notes}))
+    assert result.valid is valid
+
+
+def simulated(tmp_path, capsys, system, *faults):
+    plan = tmp_path / "plan.json"
+    plan.write_text(json.dumps({"version": 2, "seed": 1, "duration": 16, "faults": faults}))
+    main(f"run {system} --on sim --rate 10 --seed 1 --plan {plan} --store {tmp_path}/store --json".split())
+    return json.loads(capsys.readouterr().out)
+
+
+@pytest.mark.slow
+def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_path, capsys):
+    links = [["clients", "n1"], ["clients", "n2"]]
+    cut = {"id": "cut", "fault": "partition", "at": 2, "for": 11, "parameters": {"links": links}}
+    verdict = simulated(tmp_path, capsys, "raft", cut)
+    assert verdict["valid"] is True
+    assert "excused because clients could not reach" in " ".join(verdict["remarks"])
+
+
+@pytest.mark.slow
+def test_a_server_whose_disk_is_replaced_while_it_is_removed_has_lost_no_entry(tmp_path, capsys):
+    removed = {"id": "removed", "fault": "membership", "at": 4, "for": 4, "target": ["n3"]}
+    replaced = {"id": "replaced", "fault": "wiped-disk", "at": 6, "for": 0.3, "target": ["n3"]}
+    assert simulated(tmp_path, capsys, "raft --nodes 3", removed, replaced)["valid"] is True

@@ -1,0 +1,40 @@
+"""The extra cases of a seed find what the usual ones miss."""
+
+import pytest
+
+from splitbrain.backends.sim.environment import Environment, Network, SlowLink
+from splitbrain.backends.sim.latency import Schedule
+from splitbrain.search.generate.extra_cases import extra_cases
+from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.search.task import summarise
+
+
+def test_a_slow_link_delays_one_direction_until_the_network_settles():
+    schedule = Schedule(0, Environment(Network(10, slow_links=(SlowLink("n1", "n2", 500),))), ())
+    assert schedule.message("n1", "n2", "ping", 0) == (510,)
+    assert schedule.message("n2", "n1", "ping", 0) == (10,)
+    schedule.settle()
+    assert schedule.message("n1", "n2", "ping", 1000) == (1010,)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("system", "bug", "kind"),
+    [
+        ("multipaxos", "deaf-leader-stays", "LIVE"),
+        ("raft", "unconfirmed-members", "ADMIN"),
+        ("raft", "compaction-waits-forever", "GROWTH"),
+    ],
+)
+def test_a_bug_is_found_in_a_case_that_the_correct_system_passes(system, bug, kind):
+    broken, correct = open_space(system, (bug,), Limits()), open_space(system, (), Limits())
+    cases = (case for seed in range(150) for case in extra_cases(broken, seed))
+    case = next(case for case in cases if kind in summarise(broken, case, {})[0].kinds)
+    assert summarise(correct, case, {})[0].verdict == "valid"
+
+
+def test_they_use_no_fault_that_the_user_left_out():
+    space = open_space("raft", (), Limits(faults=("partition",)))
+    assert {name for seed in range(50) for case in extra_cases(space, seed) for name in case.faults} == {
+        "partition"
+    }

@@ -1,0 +1,87 @@
+"""The logs of the reference systems stay short, and a restart from a compacted one loses nothing."""
+
+import pytest
+
+from splitbrain.systems import Role
+from splitbrain.systems.kv import KvSystem
+from splitbrain.systems.kv.node import KvNode
+from splitbrain.systems.multipaxos import MultiPaxos
+from splitbrain.systems.paxos import Paxos
+from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from tests.systems.one_node import OneNode
+from tests.systems.timed_cluster import TimedCluster
+
+ADD = [["add", "a", 1], ["add", "b", 1]]
+
+
+def restart_from_short_logs(net):
+    net.run(0.1)
+    assert max(len(host.records) for host in net.hosts.values()) <= 10
+    for name in net.hosts:
+        net.restart(name, power=True)
+    net.run(2)
+
+
+@pytest.mark.parametrize("system", [KvSystem, MultiPaxos])
+def test_a_store_keeps_its_values_and_knows_a_retry(system):
+    net = TimedCluster(system, compact_after=5)
+    net.run(2)
+
+    def ask(kind, **fields):
+        server = next(name for name in net.hosts if getattr(net[name], "leads", True))
+        return net.ask(server, kind, key="k", **fields)
+
+    for number in range(30):
+        ask("append", client=f"client{number}", value="x")
+    restart_from_short_logs(net)
+    assert ask("append", client="client0", value="x") == {"type": "append_ok"}
+    assert ask("read")["value"] == "x" * 30
+
+
+def test_paxos_keeps_its_decisions_and_uses_no_ballot_again():
+    net = TimedCluster(Paxos, compact_after=5)
+    for number in range(30):
+        net.ask("proposer1", "propose", key=f"k{number}", value="first")
+    restart_from_short_logs(net)
+    assert net.ask("proposer1", "propose", key="k0", value="second")["value"] == "first"
+    assert net.noted("issued")[-1]["ballot"] == [2, "proposer1"]
+
+
+def test_two_phase_commit_finishes_a_commit_that_only_snapshots_hold():
+    net = TimedCluster(TwoPhaseCommit, compact_after=1)
+    for _ in range(20):
+        net.ask("coordinator", "txn", key="k", value=ADD)
+        net.run(0.01)
+    net.latency = lambda src, dest, body: None if body["type"] == "decision" else 0.001
+    net.ask("coordinator", "txn", key="k", value=ADD)
+    restart_from_short_logs(net)
+    net.latency = lambda *_: 0.001
+    net.run(1)
+    assert net.ask("coordinator", "txn", key="k", value=[["r", "a", None]])["value"] == [["r", "a", 21]]
+
+
+def test_a_participant_does_not_prepare_a_forgotten_transaction_again():
+    node = OneNode(TwoPhaseCommit, "participant1", settings={"compact_after": 2})
+    share = {"key": "k", "actions": [[0, "add", "a", 1]]}
+    node.hear("coordinator", "prepare", txn="coordinator.1.9", **share)
+    node = node.hear("coordinator", "decision", txn="coordinator.1.9", outcome="commit").kill()
+    for txn in ("coordinator.1.9", "coordinator.1.10"):
+        node.hear("coordinator", "prepare", txn=txn, **share)
+    assert (list(node.node.prepared), node.node.outcomes) == (["coordinator.1.10"], {})
+
+
+def test_a_subclass_with_state_of_its_own_keeps_its_log_and_claims_no_bound():
+    class Counting(KvNode):
+        count = 0
+
+        def wrote_operation(self, request, operation):
+            super().wrote_operation(request, operation)
+            self.count += 1
+
+    class Counted(KvSystem):
+        roles = {"server": Role(Counting)}
+
+    node = OneNode(Counted, settings={"compact_after": 2})
+    for number in range(9):
+        node.hear("c1", "write", msg_id=number, key="k", value=number)
+    assert (node.kill().node.count, Counted.bounded_log) == (9, False)
