@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
-from .versions import version_of
-
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -34,6 +32,8 @@ def current_verdict(document: dict[str, Any], what: object) -> dict[str, Any]:
     Raises:
         UsageError: its version is unknown.
     """
+    from .versions import version_of  # every check imports this module, and few read a stored verdict
+
     version_of(document, VERSION, what)
     if "requirements" in document or not isinstance(document.get("coverage"), dict):
         return document

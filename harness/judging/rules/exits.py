@@ -3,8 +3,8 @@
 A process that ends without being killed has crashed, with these exceptions:
 
 - It was asked to stop, and did so without a fatal signal, a panic or an uncaught exception.
-- It stopped deliberately, and has an excuse (`excuses.py`). If it is in doubt whether the node was removed from
-  its cluster, the run is unknown, and a panic or a failed assertion is a crash.
+- It stopped deliberately, and has an excuse (`excuses.py`). If it is in doubt whether the node was removed
+  from its cluster, the run is unknown, and a panic or a failed assertion is a crash.
 - It is a job, and finished with status 0.
 - Its restart policy covers the exit. The node then has to stay up in the end.
 - It never got to work, before any fault. That is a mistake of set-up, and nothing was tested.
