@@ -395,6 +395,20 @@ def test_what_is_not_served_after_one_of_many_faults_fails_the_run(kinds):
     assert list(found["served-after-faults"].observed["missing"]) == ["k50"]
 
 
+@pytest.mark.parametrize(("starts", "missing"), [((305.5,), []), ((305.5, 365.5), ["k60"])])
+def test_one_recovery_in_a_hundred_may_be_late(starts, missing):
+    history = operations(
+        604, outcome=lambda _f, at: "info" if any(0 <= at - start < 2.6 for start in starts) else "ok"
+    )
+    observed = gates(history, a_hundred_kills())["served-after-faults"].observed
+    assert (observed["late after"], list(observed.get("missing", ()))) == (["k50"], missing)
+
+
+def test_a_late_recovery_is_not_blamed_on_a_fault_that_the_system_had_got_over():
+    found = gates(operations(outcome=silent_between(4, 8)), [record("a", 1, 2), record("b", 4, 5)])
+    assert list(found["served-after-faults"].observed["missing"]) == ["b"]
+
+
 def test_a_stretch_in_which_no_client_asked_is_a_gap():
     history = [operation for operation in operations(48.0) if not 4 < operation.time / SECOND < 7]
     found = gates(history, [record("a", 2.0, 4.0), record("b", 7.0, 8.0)])["served-after-faults"]

@@ -23,17 +23,23 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from splitbrain.checkers.values import listed
+
 from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
 from .gaps import with_gaps, without_any
 from .service import has_lasted
 from .shares import Share, chance_of_rise
-from .thresholds import IN_FLIGHT, MIN_REFUSALS, SIGNIFICANCE_LEVEL
+from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, LATE_FACTOR, MIN_REFUSALS, SIGNIFICANCE_LEVEL
 from .timeline import Stretch, absences, stretches
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ...faults.occurrence import FaultRecord
+
+LATE = "late after"
 
 
 class Availability:
@@ -92,28 +98,54 @@ class Availability:
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
 
     def after_faults(self) -> Gate:
-        """Check the first long stretch after a fault: any kind ok within the claim, and all by its end."""
+        """Check the first long stretch after a fault: any kind ok within the claim, and all by its end.
+
+        Elections are random, so a correct system misses its claim now and then. One recovery in a hundred
+        may therefore take twice as long, and the pass names it.
+        """
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = {}
-        asked = 0
-        testable = list(self._successes)
+        late: list[str] = []
+        preceding = self._faults_before_stretches()
+        asked = sum(map(len, preceding.values()))
         last_ok = {
-            f: stretch.start for stretch in testable for f, count in self._successes[stretch].items() if count
+            f: stretch.start for stretch, counts in self._successes.items() for f in counts if counts[f]
         }
-        for fault in self._facts.faults:
-            cleared = FOREVER if fault.cleared is None else fault.cleared
-            following = bisect_left(testable, cleared, key=lambda stretch: stretch.start)
-            if following == len(testable):
-                continue
-            stretch = testable[following]
-            asked += 1
-            absent[fault.id] = without_any(self._successes[stretch])
+        for stretch, faults in preceding.items():
+            suspects = self._not_served_since(faults, stretch)
+            absent |= dict.fromkeys((fault.id for fault in faults), without_any(self._successes[stretch]))
             unserved = self._unserved(stretch, [f for f, start in last_ok.items() if start > stretch.start])
             if self._was_silent(Span(stretch.start, stretch.start + self._time_to_recover)):
-                unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
+                at_last = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
+                if len(late) < asked // FAULTS_FOR_A_LATE_RECOVERY and self._any_ok(
+                    Span(stretch.start, at_last)
+                ):
+                    late.append(suspects[-1])
+                else:
+                    unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
-                missing[fault.id] = unserved
-        return with_gaps(gate_with("served-after-faults", {"asked": asked}, missing), absent)
+                missing |= dict.fromkeys(suspects, unserved)
+        counts = {"asked": asked, **({LATE: late} if late else {})}
+        return with_gaps(gate_with("served-after-faults", counts, missing), absent)
+
+    def _faults_before_stretches(self) -> dict[Stretch, list[FaultRecord]]:
+        """Group the faults by the first testable stretch after each, in the order of their ends."""
+        testable, preceding = list(self._successes), defaultdict(list)
+        for fault in sorted(self._facts.faults, key=lambda fault: fault.cleared or 0):
+            cleared = FOREVER if fault.cleared is None else fault.cleared
+            following = bisect_left(testable, cleared, key=lambda stretch: stretch.start)
+            if following < len(testable):
+                preceding[testable[following]].append(fault)
+        return preceding
+
+    def _not_served_since(self, faults: Sequence[FaultRecord], stretch: Stretch) -> list[str]:
+        """Name the last fault before a stretch, and earlier ones after which nothing was served."""
+        served = (track.last_served(stretch.start) for track in self._functions.values())
+        last = max((attempt.invoked for attempt in served if attempt is not None), default=0)
+        return [fault.id for fault in faults if (fault.cleared or 0) > last or fault is faults[-1]]
+
+    def _any_ok(self, span: Span) -> bool:
+        return any(track.succeeded_during(*span) for track in self._functions.values())
 
     def while_healthy(self) -> Gate:
         """Check that most operations were served without a fault: what hardly serves is hardly tested.
@@ -162,12 +194,13 @@ class Availability:
 
     def _was_silent(self, span: Span) -> bool:
         """Return whether nothing was ok in a span, although clients asked or waited for an answer."""
-        tracks = self._functions.values()
-        if any(track.succeeded_during(*span) for track in tracks):
+        if self._any_ok(span):
             return False
         # What was sent at the last moment had no time to succeed.
         in_time = max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
-        return any(track.within(*span) or track.open_during(in_time, in_time) for track in tracks)
+        return any(
+            track.within(*span) or track.open_during(in_time, in_time) for track in self._functions.values()
+        )
 
     def _unserved(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
         """Return the functions that were tried in vain in a stretch. Some were ok in stretches like it."""
@@ -224,9 +257,19 @@ class Availability:
 
     def _is_no_chance(self, f: str, stretch: Stretch, last: Attempt) -> bool:
         """Return whether no function was ok after the last success of one, or that one alone failed."""
-        if not any(track.succeeded_during(last.ended, stretch.end) for track in self._functions.values()):
+        if not self._any_ok(Span(last.ended, stretch.end)):
             return True
         return self._was_singled_out(f, stretch._replace(start=last.ended))
+
+
+def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+    """Name the recoveries that a long run has passed although they were late."""
+    for gate in gates:
+        if gate.gate == "served-after-faults" and LATE in gate.observed:
+            yield (
+                f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
+                f"{listed(gate.observed[LATE])}. Among {gate.observed['asked']:,} faults, that may be chance."
+            )
 
 
 def _not_ok(attempts: Sequence[Attempt]) -> Share:

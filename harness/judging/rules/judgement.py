@@ -10,6 +10,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
 from ...verdict import Cause, Gate
+from .availability import remarks_on_late_recoveries
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .gaps import remarks_on_gaps
@@ -89,6 +90,7 @@ def judge_facts(
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
     if holds and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
+        remarks += remarks_on_late_recoveries(facts, gates)
         remarks += remarks_on_gaps(gates, facts.faults)
     return Judgement(checks, gates, remarks, facts)
 

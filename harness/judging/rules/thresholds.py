@@ -59,6 +59,8 @@ MIN_SHARE_OF_FIRST_LIFE = 0.5
 
 SIGNIFICANCE_LEVEL = 0.01
 """A kind of operation that is missing from a span is put down to chance only if that is this probable."""
+FAULTS_FOR_A_LATE_RECOVERY, LATE_FACTOR = 100, 2
+"""For each so many faults, one recovery may take so many times the claim, as after a few split votes."""
 LONG_FAULT = SECOND
 """A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
 IN_FLIGHT = SECOND // 2
