@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import takewhile
+from sys import intern
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -56,11 +58,11 @@ def read_notes(node: str, path: Path, origin: int = 0) -> list[NodeNote]:
         OSError: the file exists and can't be read.
     """
     try:
-        text = path.read_bytes()
+        with path.open("rb") as file:
+            whole = takewhile(lambda line: line.endswith(b"\n"), file)
+            return [_note(node, number, line[:-1], origin) for number, line in enumerate(whole)]
     except FileNotFoundError:
         return []
-    *lines, _torn = text.split(b"\n")
-    return [_note(node, number, line, origin) for number, line in enumerate(lines)]
 
 
 def _parsed(line: bytes) -> Any:
@@ -82,7 +84,7 @@ def _note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
         if type(time) is int and isinstance(kind, str) and isinstance(fields, dict):
             again, margin = content.get("again") is True, content.get("margin")
             return NodeNote(
-                node, number, time - origin, kind, fields, again, margin if type(margin) is int else 0
+                node, number, time - origin, intern(kind), fields, again, margin if type(margin) is int else 0
             )
     return NodeNote(node, number, 0, UNREADABLE, {"text": line.decode("utf-8", "replace")})
 

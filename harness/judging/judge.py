@@ -98,7 +98,9 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     except UsageError as error:
         return _stored_verdict(directory, record, error)
     try:
-        run, edited = _read(directory, record, resolved, max_memory_mb), altered(directory, record)
+        run = _read(directory, record, resolved, max_memory_mb)
+        damaged = damage(directory, record)
+        edited = altered(directory, record) if damaged else ""
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
     outcome, history, notes = run.outcome, run.history, run.notes
@@ -109,7 +111,7 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
         amend(run, draft)
     results, measurements = draft.results, draft.measurements
     ended = why_cut_short(directory, record, results)
-    draft.gates += gates_of_run(directory, record, outcome, results, ended)
+    draft.gates += gates_of_run(damaged, record, outcome, results, ended)
     draft.context |= _context(run, judgement, draft.violations, optional)
     return conclude(
         results,

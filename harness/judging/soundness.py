@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..spec.record import damage
 from ..verdict import Gate
 
 if TYPE_CHECKING:
@@ -27,13 +26,13 @@ def why_cut_short(directory: RunDirectory, record: RunRecord, results: Sequence[
 
 
 def gates_of_run(
-    directory: RunDirectory,
+    damaged: list[str],
     record: RunRecord,
     outcome: Outcome,
     results: Sequence[CheckResult],
     cut_short: str,
 ) -> list[Gate]:
-    """Return the sanity checks that are about the run, not about its system."""
+    """Return the sanity checks that are about the run, not about its system. `damaged` is its `damage`."""
     return [
         *_repetition(outcome),
         *(
@@ -43,7 +42,7 @@ def gates_of_run(
         ),
         *_seeded(record.spec.bugs, results),
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"),
-        _complete(directory, record),
+        _complete(damaged, record),
     ]
 
 
@@ -64,9 +63,8 @@ def _repetition(outcome: Outcome) -> list[Gate]:
     return [Gate("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]
 
 
-def _complete(directory: RunDirectory, record: RunRecord) -> Gate:
+def _complete(damaged: list[str], record: RunRecord) -> Gate:
     """Check the run's files against its record. An unfinished run can't be checked."""
-    damaged = damage(directory, record)
     files = len(record.outcome.files) if record.outcome else 0
     return Gate("files-complete", held=not damaged, observed=damaged or f"{files} files")
 

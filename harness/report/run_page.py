@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.result import Violation
 from splitbrain.histories import History, HistoryError, read_history
+from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND
 
 from ..backends.capabilities import FOREIGN, can, is_simulated
@@ -68,7 +69,7 @@ def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
         UsageError: the directory is not a run, or its files can't be read.
     """
     verdict = kept_verdict(directory)
-    with slow_step("drawing the report"):
+    with slow_step("drawing the report"), collection_rare():
         write_text(directory.path / REPORT, render_run_page(directory, verdict))
     return directory.path / REPORT, verdict
 
