@@ -115,9 +115,10 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
     )
 
 
-def about_known(runs: int) -> str:
+def about_known(runs: int, *, are_further: bool = False) -> str:
     """Say how many runs failed only for findings that are marked as known, if any did."""
-    return f"Known findings excuse {runs:,} failed run{'s' * (runs > 1)}." if runs else ""
+    noun = f"{'further ' * are_further}failed run{'s' * (runs > 1)}"
+    return f"Known findings excuse {runs:,} {noun}." if runs else ""
 
 
 def about_cleared_outages(tally: Tally) -> str:

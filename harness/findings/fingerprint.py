@@ -112,7 +112,8 @@ def _described(
     found = replace(_untitled(system, violation), title=_title(violation, violations))
     if signature := violation.get("evidence", {}).get(SIGNATURE):
         faults = signature.get("needs", signature.get("after"))
-        return replace(found, faults=None if faults is None else tuple(faults))
+        found = replace(found, faults=None if faults is None else tuple(faults))
+        violations = [violation]  # the others are findings of their own
     if violation["kind"] != "LIN":
         return found
     has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in violations)

@@ -47,12 +47,14 @@ class Marks:
 
     def scope_of(self, finding: str) -> Scope | None:
         """Return the scope of a finding's mark, if that has been found out."""
-        own = self.remarks.get(finding, Remark())
-        if own.needs is not None:
-            return Scope(own.symptoms, own.needs)
-        # A run that is shrunk later stays under the mark that its finding had before.
-        is_inherited = _shrunk_to(finding) and not own.says_more_than_scope
-        return self.scope_of(broader_ids(finding)[0]) if is_inherited else None
+        # A mark that holds for a longer ID brings its scope along.
+        for name in (finding, *broader_ids(finding)):
+            remark = self.remarks.get(name, Remark())
+            if remark.needs is not None:
+                return Scope(remark.symptoms, remark.needs)
+            if remark.says_more_than_scope:
+                break
+        return None
 
     def finding_of(self, failure: Failure) -> str:
         """Return the ID of the finding to which a failure belongs, before any merge."""

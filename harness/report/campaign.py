@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..findings.nights import FAILING
+from ..findings.scope import WITH, WITHOUT
 from ..findings.titles import capitalized, title_of
 from .code_changes import changes_file
 from .explore import extent_in_words
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 """Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
 MAX_BRIEF_LIMITS = 3
+OUTSIDE_A_MARK = "It resembles a marked finding, but differs from it as the end of its ID says."
 MINUTE, HOUR = 60, 3600
 
 
@@ -246,6 +248,7 @@ def _finding(each: Mapping[str, Any], width: int, *, with_story: bool) -> list[s
     return [
         heading_of(each),
         f"    {each['id']}  {printable(each['told'])}: {rate_of(each)}",
+        *(wrap(OUTSIDE_A_MARK, width, "    ") if WITH in each["id"] or WITHOUT in each["id"] else ()),
         *(story or wrap(each["sentence"], width, "    ")),
         f"    {printable(each['command'])}",
     ]

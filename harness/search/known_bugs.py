@@ -5,7 +5,7 @@ the second part. Leaving a fault out also changes the timing, so each run is tri
 single group is needed, the bug needs one of several, as a stale read needs a partition or a pause.
 
 No new cases are drawn, and no run is used that today's code doesn't repeat exactly. Either could show a
-second bug, which the mark would then hide.
+second bug, which the mark would then hide. One that shows in a trial is still taken for the first.
 
 Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
 of those that its runs have in common will do.

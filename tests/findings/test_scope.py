@@ -61,6 +61,12 @@ def test_a_run_that_is_shrunk_later_is_held_to_the_scope_too(fault, is_known):
     assert marks.is_known(marks.finding_of(Failure(f"{REAL}-under-{fault}", "", (fault,)))) is is_known
 
 
+@pytest.mark.parametrize(("faults", "is_known"), [(("kill",), True), (("pause",), False)])
+def test_a_mark_on_a_shorter_id_brings_its_scope_along(faults, is_known):
+    marks = Marks({SIMULATED: Remark(known_until=TODAY, needs=(("kill",),))}, TODAY)
+    assert marks.is_known(marks.finding_of(Failure(REAL, "", faults))) is is_known
+
+
 def test_an_unshrunk_run_joins_a_shrunk_finding_only_if_its_faults_came_before_the_violation(tmp_path):
     store = Store(tmp_path)
     for day, faults in enumerate(

@@ -64,6 +64,8 @@ class _Running(NamedTuple):
     begun: CaseRun
     planned: PlannedRun
     needs_the_machine: bool
+    space: RealSpace
+    """What seemed possible when it began."""
 
 
 class RealSearch:
@@ -306,13 +308,17 @@ class RealSearch:
         longest += sum(trial.patience for trial in plan.trials or ())
         process = planned.start(records.scratch(case.seed, planned.number), longest, self._main)
         begun = CaseRun(case, plan, result, monotonic() - self._began)
-        self._running[process] = _Running(begun, planned, needs_the_machine)
+        self._running[process] = _Running(begun, planned, needs_the_machine, self._possible)
 
     def _add(self, process: Subcommand, verdict: Mapping[str, Any], records: Records) -> bool:
         """Take the verdict of a run that has ended. Return whether the run counts."""
         progress, running = self.progress, self._running.pop(process)
         may_leave_out = self._has_own_cases and not self._space.has_named_faults
-        if verdict.get("lacks") and may_leave_out and self._leave_out(verdict["lacks"], verdict["why"]):
+        if (
+            verdict.get("lacks")
+            and may_leave_out
+            and self._leave_out(verdict["lacks"], verdict["why"], running)
+        ):
             self._cases_begun -= not running.planned.number
             return False
         second_look = partial(self._with_news_first, verdict)
@@ -379,11 +385,13 @@ class RealSearch:
         write_plan(folder / PLAN_FILE, following.plan)
         return structs.replace(result, settle=tuple(run_words(following.options)))
 
-    def _leave_out(self, lacks: Sequence[str], why: str) -> bool:
+    def _leave_out(self, lacks: Sequence[str], why: str, refused: _Running) -> bool:
         """Go on without the faults that need what a host lacks. Return whether that can help."""
         before, after = self._possible, self._possible.without(lacks)
         gone = {*before.faults, *before.weather} - {*after.faults, *after.weather}
-        if not after.faults or not (gone or self.progress.left_out or before.may_mount != after.may_mount):
+        if not after.faults or not (
+            gone or refused.space is not before or before.may_mount != after.may_mount
+        ):
             return False
         self.progress.left_out |= dict.fromkeys(sorted(gone), why)
         if after != before:
