@@ -189,7 +189,7 @@ class Inquiry:
         """When `advance` has something to do; None while an answer is awaited, and when it is over."""
         self.over = False
         self._began = now
-        self._hint: Any = ask.first
+        self._hint: Any = None
         self._tried: set[str] = set()
         self._outcome: dict[str, Any] = {"answer": None, "node": None, "attempts": 0}
 
@@ -215,7 +215,8 @@ class Inquiry:
     def _next(self) -> str | None:
         """Return the next node to ask: the redirect target, or else one not yet asked in this round."""
         candidates = self._candidates(self._ask.role)
-        hint, self._hint = self._hint, None
+        hint = self._hint if self._outcome["attempts"] else self._ask.first
+        self._hint = None
         if hint in candidates:
             return str(hint)
         fresh = [node for node in candidates if node not in self._tried]

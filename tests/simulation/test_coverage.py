@@ -40,7 +40,7 @@ def parted():
 
 def test_rules_are_the_public_methods_of_the_system_s_own_classes():
     rules = rules_of(KvNode)
-    assert rules == {"wrote_operation": "node.wrote_operation"}
+    assert rules == {"wrote_operation": "node.wrote_operation", "wrote_snapshot": "node.wrote_snapshot"}
     assert {"on_vote", "begin_election"} <= set(rules_of(RaftNode))
 
 
