@@ -53,6 +53,7 @@ class Times:
         largest = max(map(abs, self._stamps))
         numbers = self._stamps
         if largest >= LAST or any(type(each) is float for each in numbers):
+            # Up to nine decimals are kept, within the 17 digits that a float has.
             scale = 10.0 ** min(9, 17 - len(str(int(largest))))
             numbers = [round(each * scale) for each in numbers]
             if len(set(numbers)) < len(different := set(self._stamps)):  # rounding must make no two equal

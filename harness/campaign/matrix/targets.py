@@ -1,4 +1,4 @@
-"""The targets of a kill matrix: seeded bugs, each where it can be found."""
+"""What `bugs --matrix` looks for: seeded bugs, each where it can be found."""
 
 from __future__ import annotations
 
