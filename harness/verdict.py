@@ -307,7 +307,7 @@ class Verdict:
             "sensitivity": self.sensitivity,
             "coverage": {**self.coverage, **old_coverage(self.sensitivity)},
             "remarks": list(map(str, self.remarks)),
-            **(places if self.remarks else {}),
+            **places,
             **({"offers": offers} if offers else {}),
             "replay": self.replay,
             **({} if self.context is None else {"context": self.context}),
