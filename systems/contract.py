@@ -164,8 +164,8 @@ class BaseNode(ABC):
     Subclasses take exactly these arguments, so that any driver can build any node.
     """
 
-    has_original_disk = True
-    """Whether the node has never lost its disk. A driver that replaces disks clears this before `Started`.
+    has_original_disk = False
+    """Whether the node is known never to have lost its disk. A driver sets this before `Started`.
 
     An empty log alone can't tell the first start of a cluster from that of a replaced machine.
     """

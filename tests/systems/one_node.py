@@ -51,6 +51,7 @@ class OneNode:
         members = system.members(settings=settings)
         me = next(each for each in members if each.name == name)
         self.node: Any = node_classes(system, bugs)[me.role](me, members)
+        self.node.has_original_disk = True
         self.log = list(log)
         """The records as text, durable or not."""
         self.durable = len(self.log)

@@ -34,6 +34,7 @@ class Solo:
         members = members_of({"server": Role(node_class, size)}, settings or {})
         self.peers = [member.name for member in members[1:]]
         self.node = node_class(members[0], members)
+        self.node.has_original_disk = True
         self.time = 0
         self.records: list[Any] = list(records)
         self.last_persist: int | None = None

@@ -136,6 +136,7 @@ class Cluster:
         machine.pending, machine.waiting, machine.timers, machine.durable = deque(), deque(), {}, -1
         member = next(each for each in self.members if each.name == name)
         machine.node = self.node_class(member, self.members)
+        machine.node.has_original_disk = True
         self.step(name, Started(tuple(machine.disk), None, self.random.getrandbits(32)))
 
     def kill(self, name: str) -> None:
