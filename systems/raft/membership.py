@@ -69,8 +69,11 @@ class Membership(Replication):
 
     def confirm_unchanged(self, led: Leadership, request: Request) -> None:
         """Treat a request that changes nothing as a read: a newer leader may have other members (6.4)."""
-        led.change = Change(self.configuration.index, request, led.round + 1)
-        self.broadcast(heartbeat=True)
+        if led.change is None:
+            led.change = Change(self.configuration.index, request, led.round + 1)
+            self.broadcast(heartbeat=True)
+        elif request != led.change.request:
+            self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "another change is under way")
 
     def leadership_for_change(self, request: Request) -> Leadership | None:
         """Return the leader state if this change may begin. Otherwise refuse it and return None."""
@@ -88,7 +91,7 @@ class Membership(Replication):
 
     def is_change_under_way(self, led: Leadership) -> bool:
         """Allow one change at a time: none while one is uncommitted (thesis 4.1)."""
-        return bool(led.newcomer or led.change) or self.configuration.index > self.commit_index
+        return led.newcomer is not None or self.configuration.index > self.commit_index
 
     def may_change_configuration(self, led: Leadership) -> bool:
         """Change nothing before an entry of the leader's own term is committed (Ongaro 2015)."""
@@ -96,6 +99,8 @@ class Membership(Replication):
 
     def append_configuration(self, led: Leadership, request: Request, members: tuple[str, ...]) -> None:
         """Append the new configuration as an entry, and use it from now on (thesis 4.1)."""
+        if led.change is not None and led.change.round:  # it changes nothing, so it makes way
+            self.refuse_change(led.change.request, TEMPORARILY_UNAVAILABLE, "another change is under way")
         index = self.log.append(self.term, configuration_command(members))
         led.change = Change(index, request)
         self.adopt_configuration()
