@@ -98,6 +98,11 @@ class NodeDevices:
         self.real_folder = folder if disk is None else disk.real_folder
 
     @property
+    def folder(self) -> Path:
+        """The data folder as the node sees it. Unlike `real_folder`, it outlasts a faulty disk."""
+        return self._folder
+
+    @property
     def skipped(self) -> int:
         """The idle time that was skipped so far."""
         return 0 if self.clock is None else self.clock.skipped

@@ -34,8 +34,9 @@ from . import privileges, user_code
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
+from .log_times import LOG_TIMES
 from .network.host_links import EVERYWHERE
-from .node_data import compressed, data_files
+from .node_data import compressed, copy_data, data_files
 from .supervisor import Supervisor, raise_open_file_limit
 from .time_limits import LEASES_TO_DEPLOY, stretched
 
@@ -48,7 +49,7 @@ LEASE_SECONDS = 10.0
 """Seconds that a run continues without a renewal from its controller."""
 TRANSFER_TIMEOUT_SECONDS = 10.0
 """Seconds after which a stalled file transfer is abandoned."""
-COLLECTED_FILES = ("notes.jsonl", "node.log")
+COLLECTED_FILES = ("notes.jsonl", "node.log", LOG_TIMES)
 """The files of a node's folder that are sent to the controller."""
 
 
@@ -140,14 +141,19 @@ class HostAgent(Supervisor):
                 for name, path in (logs | node.left_behind()).items():
                     with suppress(FileNotFoundError, PermissionError):
                         self._send(f"{node.name}/{name}", compressed(path) if path.stat().st_size else ())
-            if self._in_order and self._site is not None and self._site.config.get("sends_data"):
-                self._send_data()
+            if self._in_order and self._site is not None:
+                self._hand_over_data(self._site.config)
 
-    def _send_data(self) -> None:
+    def _hand_over_data(self, config: Mapping[str, Any]) -> None:
         for node in self.nodes.values():
-            if "container" not in node.launch:  # its volumes may hold secrets
-                for name, pieces in data_files(node.devices.real_folder):
+            if "container" in node.launch:  # its volumes may hold secrets
+                continue
+            if config.get("sends_data"):
+                for name, pieces in data_files(node.devices.folder):
                     self._send(f"{node.name}/{name}", pieces)
+            elif "nodes_folder" in config:
+                self._guard.renew()
+                copy_data(node.devices.folder, Path(config["nodes_folder"], node.name))
 
     def _send(self, name: str, pieces: Iterable[bytes]) -> None:
         for piece in pieces:

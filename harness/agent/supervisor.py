@@ -46,6 +46,7 @@ from .guard import Guard
 from .json_pipe import JsonPipe
 from .lacking import LackError
 from .launch import LaunchError, Site
+from .log_times import LogTimes
 from .node_process import Incarnation, NodeProcess, killed
 
 if TYPE_CHECKING:
@@ -78,6 +79,7 @@ class Supervisor:
         self.pipe = JsonPipe(self.loop.selector, os.dup(0), os.dup(1), self._command, self._abandoned)
         self._actions = Actions(self)
         self._children: Children | None = None
+        self._log_times: LogTimes | None = None
         self._opened = False
         self._closing = False
         self._refused = False
@@ -99,6 +101,8 @@ class Supervisor:
                 self._reap()
         finally:
             self._kill_all()
+            if self._log_times is not None:
+                self._log_times.record()
             if self._site is not None:
                 if self._site.devices is not None:
                     self._site.devices.remove()
@@ -131,7 +135,8 @@ class Supervisor:
             lacks = error.lacks if isinstance(error, LackError) else []
             self._refuse({"refused": {"sentence": str(error), "blame": blame, "lacks": lacks}})
             return
-        if protocol != "steps":  # a node of steps is one process
+        if protocol != "steps":  # a node of steps is one process, and its notes have times
+            self._log_times = LogTimes(self.loop, self.nodes.values())
             self._children = Children(self.loop, self.pipe.write)
         for node in self.nodes.values():
             if node.devices.disk is not None:

@@ -175,7 +175,7 @@ TOPICS = {
     "replay": (
         Topic(
             "With other code",
-            "--bug --without-bug --revision --build --system --time-limit",
+            "--bug --without-bug --revision --build --system --time-limit --once",
             "shrunk-LIN.json --revision v1.0",
         ),
         Topic("A run that skipped idle time", "--true-time", "store/celery/latest --true-time"),

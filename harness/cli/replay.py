@@ -6,6 +6,7 @@ import contextlib
 import json
 import shlex
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -17,8 +18,9 @@ from ..diagnosis.bisect.real_runs import real_revisions
 from ..diagnosis.bisect.tree import commit_of, other_revisions
 from ..errors import UNKNOWN, UsageError
 from ..plugins import registry
-from ..plugins.allowed_code import allow
+from ..plugins.allowed_code import allow, trust_own_run
 from ..replay.file import Replay, read_replay, write_replay
+from ..replay.real_failure import recorded_violations, repeat_failure
 from ..replay.regression import Regression, retest
 from ..replay.replay import record
 from ..report.narrative.render import render_narrative
@@ -45,7 +47,7 @@ from .options import (
     time_option,
     verbose_option,
 )
-from .run import show_run
+from .run import run_with_progress, show_run, show_verdict
 from .run_flags import install_option
 from .shrink import Progress, hand_over, how_to_shrink
 from .which_code import say_which_code
@@ -54,6 +56,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from ..runner.prepare import Prepared
     from ..verdict import Verdict
 
 RUN_FILES = ("run.json", "verdict.json", SQL_SCRIPT)
@@ -74,7 +77,8 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
     "--true-time", is_flag=True, help=("Really wait wherever RUN moved the clocks forward with --skip-idle.")
 )
 @click.option("--kind", metavar="K", help="The kind of violation to search for [default: RUN's first].")
-@time_option("Seconds to search [default: 25 for FILE, 60 for RUN].")
+@time_option("Seconds to search or repeat [default: 25 for FILE, 60 with --search].")
+@click.option("--once", is_flag=True, help="Repeat a failed real run once, and give that run's own verdict.")
 @click.option("--output", type=PATH, help="Record the failing run in this replay file.")
 @names_option("--bug", "bugs", "Replay with this deliberately planted bug switched on too.")
 @names_option("--without-bug", "fixed", "Replay with this deliberately planted bug switched off.")
@@ -98,7 +102,8 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
 
     A simulated run is repeated exactly too, in a new run directory. On real processes the fault plan is
     repeated, not the schedule: the same faults hit at the same times, but messages may interleave
-    differently.
+    differently. So a failed run is repeated until it fails again (exit 1), or has passed often enough for the
+    rate at which it failed (exit 0). If the code has not changed, the failure is never called gone (exit 2).
 
     With --on sim --search, a failing run on real processes seeds a search for the same kind of violation
     in simulation; what is found is shrunk and written as a replay file.
@@ -119,17 +124,19 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     _no_options(options, ("build",), "is for --revision with a real run")
     say_which_code(directory.path if is_run(directory.path) else run)
     if is_run(directory.path):
+        stored = stored_record(directory)
+        trust_own_run(stored.identity, stored.originals)
         if options["search"]:
             _no_options(options, ("bugs", "fixed", "system", "revision"), "is for replay files")
             return _search(directory, options, json_output=json_output)
         _no_options(options, ("kind", "output"), "is for --on sim --search")
         _no_options(options, REPLAY_FILE_OPTIONS, "is for replay files")
         return _run_again(
-            directory, options["on"], store, true_time=options["true_time"], json_output=json_output
+            directory, options, store, json_output=json_output
         )
     if options["revision"] is not None:
         _no_options(options, ("output",), "can't record the code of another revision")
-    _no_options(options, in_simulation, "is for run directories")
+    _no_options(options, (*in_simulation, "once"), "is for run directories")
     return _repeat(run, options, json_output=json_output)
 
 
@@ -218,10 +225,10 @@ def _show(
 
 
 def _run_again(
-    directory: RunDirectory, on: str | None, store: Path, *, true_time: bool, json_output: bool
+    directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool
 ) -> int:
     record = read_record(directory)
-    spec = record.spec
+    spec, on, true_time = record.spec, options["on"], options["true_time"]
     if true_time and not spec.skip_idle:
         raise UsageError(f"{directory.path} ran without --skip-idle, so it needs no --true-time.")
     if true_time:
@@ -232,17 +239,34 @@ def _run_again(
             f"{'leave out --on.' if is_simulated(spec.on) else how_to_shrink(directory)}"
         )
     prepared = replace(prepare_again(spec, record.require), repeats=str(directory.path))
+    if not is_simulated(spec.on):
+        return _run_real(directory, prepared, options, store, json_output=json_output)
     verdict, again = show_run(prepared, store, json_output=json_output)
-    if is_simulated(record.spec.on):
-        original, repeated = record.outcome, read_record(again).outcome
-        same = original is not None and repeated is not None and original.trace == repeated.trace
-        click.echo(
-            f"This run was identical to {directory.path}, step for step."
-            if same
-            else f"This run went differently from {directory.path}: the code has changed since.",
-            err=True,
-        )
+    original, repeated = record.outcome, read_record(again).outcome
+    same = original is not None and repeated is not None and original.trace == repeated.trace
+    click.echo(
+        f"This run was identical to {directory.path}, step for step."
+        if same
+        else f"This run went differently from {directory.path}: the code has changed since.",
+        err=True,
+    )
     return verdict.exit_code
+
+
+def _run_real(
+    directory: RunDirectory, prepared: Prepared, options: dict[str, Any], store: Path, *, json_output: bool
+) -> int:
+    say, has_failed = partial(click.echo, err=True), bool(recorded_violations(directory))
+    # --true-time asks about the skipping and not about a fix, and one such run may take hours.
+    if options["once"] or options["true_time"] or not has_failed:
+        verdict, _ = show_run(prepared, store, json_output=json_output)
+        if has_failed and verdict.valid is True:
+            say(f"One pass does not show that the failure of {directory.path} is gone.")
+        return verdict.exit_code
+    become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
+    answer = repeat_failure(directory, partial(run_with_progress, prepared, store), say, options["seconds"])
+    show_verdict(answer.to_json(), json_output=json_output)
+    return answer.verdict.exit_code
 
 
 def _run_revision(directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool) -> int:
@@ -254,7 +278,7 @@ def _run_revision(directory: RunDirectory, options: dict[str, Any], store: Path,
         allow(revisions.tree.path)
         record = revisions.record
         prepared = replace(prepare_again(record.spec, record.require), repeats=str(directory.path))
-        return show_run(prepared, store, json_output=json_output)[0].exit_code
+        return _run_real(directory, prepared, options, store, json_output=json_output)
 
 
 def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bool) -> int:

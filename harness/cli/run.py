@@ -160,10 +160,23 @@ def show_run(
     prepared: Prepared, store: Path, *, json_output: bool, fail_fast: bool = False
 ) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run, print its progress and verdict; return its verdict and directory."""
+    verdict, directory = run_with_progress(prepared, store, fail_fast=fail_fast)
+    show_verdict(verdict.to_json(), json_output=json_output)
+    return verdict, directory
+
+
+def show_verdict(document: dict[str, Any], *, json_output: bool) -> None:
+    """Print a verdict, given in its JSON form."""
+    from ..report.verdict import render_verdict
+
+    emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
+
+
+def run_with_progress(prepared: Prepared, store: Path, *, fail_fast: bool = False) -> tuple[Verdict, RunDirectory]:
+    """Execute a prepared run and print its progress; return its verdict and directory."""
     from ..api import describe, execute_run
     from ..backends.netns.network import become_root
     from ..report.progress import LiveLine
-    from ..report.verdict import render_verdict
     from .which_code import say_if_no_revision
 
     become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
@@ -186,9 +199,6 @@ def show_run(
                 phase="" if phase == "main" else phase,
             )
 
-        verdict, directory = execute_run(
+        return execute_run(
             prepared, store, watch, fail_fast=fail_fast, say=partial(click.echo, err=True)
         )
-    document = verdict.to_json()
-    emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
-    return verdict, directory

@@ -20,7 +20,7 @@ _FRAME = re.compile(
     r"|^\s+\d+: +(?:0x[0-9a-f]+ - )?(?P<rust>\S.*?)(?:::h[0-9a-f]{16})?$"
     r"|^\s+at (?:[\w.]+/)*(?P<java>[\w.$<>]+)\("
     r"|^# [CVJj]  .*?\]  (?P<jvm>[\w:]+)"
-    r"|^\s*#\d+ +(?:0x[0-9a-f]+ +(?:- \d +)?(?:in )?)?(?P<native>[A-Za-z_][\w:~.<>]*)"
+    r"|^\s*#\d+ +(?:0x[0-9a-f]+ +(?:- \d +)?(?:in )?+)?(?P<native>[A-Za-z_][\w:~.<>]*)"
     r"|\((?P<glibc>[A-Za-z_]\w*)\+0x"
     r"|in (?:function|call from) +(?P<erlang>[\w.']+:[\w'-/]+/\d+)"
 )

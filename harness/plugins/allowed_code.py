@@ -5,7 +5,9 @@ runs (`guard`), a source file is loaded only if
 
 - its reference is on the command line, or `--allow` names the file or its folder;
 - it is beside or below a class that was itself loaded this way and that names it, as a workload names its
-  model or a server adapter its program; or
+  model or a server adapter its program;
+- it was named for a run that this user made on this machine, and that run is being replayed. So a fix can be
+  tried. This is remembered in the user's state folder, and nothing in a run can claim it; or
 - its content was loaded or allowed before. Digests are remembered in the user's state folder, so a run can be
   checked later without `--allow`, while a file that has changed must be allowed again.
 
@@ -73,6 +75,7 @@ class Guard:
         self.urls = sorted(filter(URL.match, self._builds))
         self.names_system = names_system
         self._named: set[Path] = set()
+        self._named_programs: set[Path] = set()
         self._modules: set[str] = set()
         self._foreign: set[Path] = set()
         self._allowed_copies: set[str] = set()
@@ -126,6 +129,8 @@ class Guard:
     def admit_program(self, file: Path, arguments: Sequence[str]) -> None:
         """Remember an executable, or raise `UsageError`. Arguments count: an interpreter may run them."""
         real = file.resolve()
+        if self.names_system:
+            self._named_programs.add(real)
         key = _sha256(repr((digest(real), list(arguments))).encode())
         if key in self._remembered:
             return
@@ -191,6 +196,15 @@ class Guard:
         self._builds.add(build)
         self._remember({_build_key(build): Path(build)})
 
+    def remember_own_run(self, run: str, files: Iterable[Path]) -> None:
+        """Remember which files were named for a new run. Others may be a claim of the run that it repeats."""
+        named = (file for file in files if self._is_named(file) or file in self._named_programs)
+        self._remember({_own_key(run, file): file for file in named if not run_with_copy(file)})
+
+    def trust_own_run(self, run: str, files: Iterable[Path]) -> None:
+        """Allow the files that this user named for a run, whatever they hold now."""
+        self._named.update(file for file in files if _own_key(run, file) in self._remembered)
+
     def _remember(self, found: dict[str, Path]) -> None:
         """Append to the state file. Where it can't be written, the user is asked again next time."""
         lines = [f"{key} {path}\n" for key, path in found.items() if key not in self._remembered]
@@ -215,6 +229,10 @@ def _option_for(path: Path) -> str:
     """Return the option that allows a file. For a run's copy it allows the others too, which it may need."""
     run = run_with_copy(path)
     return shlex.join([OPTION, str(path if run is None else run / CODE)])
+
+
+def _own_key(run: str, file: Path) -> str:
+    return _sha256(repr(("run", run, str(file))).encode())
 
 
 def _build_key(build: str) -> str:
@@ -303,6 +321,8 @@ admit_beside = _if_guarded(Guard.admit_beside)
 admit_build_command = _if_guarded(Guard.admit_build_command)
 admit_build = _if_guarded(Guard.admit_build)
 remember_build = _if_guarded(Guard.remember_build)
+remember_own_run = _if_guarded(Guard.remember_own_run)
+trust_own_run = _if_guarded(Guard.trust_own_run)
 
 
 def code_files(root: Path) -> list[Path]:

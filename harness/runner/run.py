@@ -37,11 +37,13 @@ from msgspec.structs import replace
 from splitbrain.histories import Journal
 
 from .. import parts
+from ..backends.capabilities import NAMESPACES, has
 from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
 from ..generators.timing import PAIR_PERIOD, with_pairs
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
 from ..judging.remarks.disk_faults import with_hits
+from ..plugins.allowed_code import remember_own_run
 from ..plugins.libraries import library_versions
 from ..plugins.revisions import revision_of
 from ..spec.ending import Ending
@@ -100,7 +102,7 @@ def execute(
     gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
-    if prepared.spec.hosts and verdict.valid is True:
+    if (prepared.spec.hosts or has(prepared.spec.on, NAMESPACES)) and verdict.valid is True:
         drop_fetched_data(directory)
     for check in verdict.checks:
         if check.cause == Cause.NEVER_CAME_UP and not verdict.violations:
@@ -142,6 +144,7 @@ def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[Ru
         summaries={promise.name: promise.summary for promise in prepared.resolved.promises},
     )
     write_record(directory, record)
+    remember_own_run(record.identity, record.originals)
     return directory, record
 
 

@@ -3,7 +3,7 @@
     nodes/N/start.json        its command, environment, files and folders
     nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)
 
-A valid run keeps neither, nor the data that came from remote hosts (`agent/node_data.py`).
+A valid run keeps neither, nor the data that came from hosts or namespaces (`agent/node_data.py`).
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
 
 
 def drop_fetched_data(directory: RunDirectory) -> None:
-    """Delete the nodes' data that came from remote hosts."""
+    """Delete the nodes' data that came from remote hosts or from namespaces."""
     for node in directory.nodes.glob("*/"):
         shutil.rmtree(node / DATA, ignore_errors=True)
         (node / LEFT_OUT).unlink(missing_ok=True)

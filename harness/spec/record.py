@@ -150,6 +150,16 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     digest: str = ""
     """The digest of all other fields, computed on writing."""
 
+    @property
+    def identity(self) -> str:
+        """A digest of what was run and when. It stays the same when the run ends or is moved."""
+        return _digest({"started": self.started, "spec": to_json(self.spec), "code": to_json(self.code)})
+
+    @property
+    def originals(self) -> list[Path]:
+        """Where the user's source files were."""
+        return [Path(file.original) for file in self.code]
+
 
 def write_record(directory: RunDirectory, record: RunRecord) -> None:
     """Write a run's record, replacing it whole."""

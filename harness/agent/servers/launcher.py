@@ -197,7 +197,8 @@ class Launcher:
         if is_server and config["ask_version"] and config["version_command"]:
             self._pipe.write({"version": self._version()})
         self._pipe.write({"running": shlex.join(command)})
-        environment = dict(config["environment"])
+        # Python buffers what it prints to a file, and a kill would lose that.
+        environment = {"PYTHONUNBUFFERED": "1", **config["environment"]}
         if is_server and config["clock"]:
             environment = self._with_clock(environment)
             if "SPLITBRAIN_CLOCK_VDSO" in environment:
