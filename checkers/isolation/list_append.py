@@ -191,7 +191,7 @@ class ListAppends:
             "G1b": f"{did}, but {self.did(other)} and then appended more",
             "future-read": f"{did}, although {self.did(other)} only later",
             "internal": f"{did}, and {self.did(other)}",
-            "lost-update": f"{did}, having read it before {self.did(other)}",
+            "lost-update": f"{did}, and its read of that key did not show that {self.did(other)}",
         }[anomaly]
         return Flaw(anomaly, text, tuple(sorted({int(owner[action]), int(owner[other])})), times)
 

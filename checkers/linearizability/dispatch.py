@@ -45,8 +45,9 @@ class Fast(NamedTuple):
 SEARCHES: Mapping[str, str] = {
     "priced": f"{__package__}.search.lagrangian.pricing:decide",
     "depth-first": f"{__package__}.search.depth_first:decide",
+    "graph": f"{__package__}.search.plain_graph:decide",
 }
-"""Parts of the general search that can be selected on their own."""
+"""The general searches that can be selected on their own."""
 
 
 @cache

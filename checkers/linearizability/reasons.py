@@ -19,7 +19,15 @@ def undecided(history: History, why: str, method: str, seconds: float) -> CheckR
     """Return the verdict for a history in which no key was examined."""
     crashed = _never_returned(history.status.count(INFO), len(history))
     reason = f"The history was not decided: {why}, before any key was checked. {crashed}".rstrip()
-    return CheckResult("linearizable", "unknown", method, reason, operations=len(history), seconds=seconds)
+    return CheckResult(
+        "linearizable",
+        "unknown",
+        method,
+        reason,
+        operations=len(history),
+        seconds=seconds,
+        cause="not-decided",
+    )
 
 
 def unknown_reason(

@@ -52,6 +52,9 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
                 violations.append(_violation(anomaly, key, keyed=keyed))
     if violations:
         valid, reason, first = False, violations[0].summary, violations[0].evidence
+        if (total := sum(found.values())) > len(violations):
+            counts = ", ".join(f"{count:,} {name}" for name, count in found.items())
+            reason += f" Of {total:,} violations in all ({counts}), {len(violations)} have a witness."
         certificate = {"kind": "workload-anomaly", **claim, "anomaly": first["anomaly"], "at": first["stuck"]}
     elif not reason:
         valid, reason = True, _summary(reports, model)

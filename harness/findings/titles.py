@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 SYMPTOM = "symptom"
 LOST_WRITE, STALE_READ, MISSED_WRITE = "lost write", "stale read", "stale read or lost write"
 UNWRITTEN = "read of a value that nobody wrote"
+BY_SOURCE = {"another-key": "read of another key's value", "refused-write": "refused write took effect"}
 NO_ORDER = "answers that contradict each other"
 NEEDS = " after "
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
@@ -108,6 +109,8 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
         return next((f"two leaders in term {fields['term']}" for fields in sources if "term" in fields), "")
     if kind in ("LIN", "ISO") and "anomaly" in evidence:
         return _anomaly(str(evidence["anomaly"]))
+    if is_alone(evidence) and evidence.get("value_from") in BY_SOURCE:
+        return BY_SOURCE[evidence["value_from"]]
     return _wrong_answer(evidence) if kind == "LIN" else ""
 
 

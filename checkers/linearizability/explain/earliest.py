@@ -55,8 +55,12 @@ def earlier_refutation(
         prefix = calls.restricted(members, running, crash_shift)
         share = budget.part(configurations=TRIAL_CONFIGURATIONS)
         outcome, algorithm, _ = decide(prefix, kinds, model, initial, share, method=method)
-        if isinstance(outcome, Refutation) and (outcome.rule.startswith("never-") or outcome.argument):
-            high = end  # "never written" or "never removed" may be untrue of the whole key
+        if isinstance(outcome, Refutation) and (
+            outcome.argument or (model.fast and outcome.rule.startswith("never-"))
+        ):
+            high = (
+                end  # "never removed" may be untrue of the whole key. A register's sentences say "by then".
+            )
         elif isinstance(outcome, Refutation) and outcome.prices is None:
             earliest = Decided(_renumbered(outcome, members), algorithm)
             high = end

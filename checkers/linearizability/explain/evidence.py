@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import json
 from bisect import bisect_left
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from ...isolation.levels import REGISTERS
 from ...values import same, show
 from ..calls import FOREVER, Calls, Kinds
+from ..search import plain_graph
+from ..search.transitions import Transitions
 from .data_type import data_type_of
 from .sentences import Explanation
 
@@ -21,7 +24,7 @@ if TYPE_CHECKING:
 
     import networkx as nx
 
-    from splitbrain.histories.history import History
+    from splitbrain.histories.history import History, Operation
 
     from ...models import Model
     from ..outcome import Cut
@@ -36,6 +39,8 @@ MAX_SHOWN_CALLS = 60
 MAX_CONCURRENT_WRITES, MAX_SCANNED_CALLS = 3, 2_000
 """How many overlapping writes are added to a witness, and how far back they are looked for."""
 _CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "applied")
+MAX_DRAWN_STEPS = 60
+"""A witness whose graph of configurations has more edges is stored without it."""
 STATES_SHOWN = 20
 """The maximum number of states listed at a cut."""
 ORDER_SHOWN = 200
@@ -93,12 +98,51 @@ class WitnessEvidence:
             evidence["cut"] = self._cut(self._witness.refutation.cut)
         if self._witness.furthest is not None:
             evidence["furthest"] = self._cut(self._witness.furthest)
+        if (overwriter := self._explanation.overwriter) is not None:
+            evidence["overwritten_by"] = overwriter.invoke
+        if (stray := self._stray_write()) is not None:
+            is_elsewhere = self._key_named and not same(stray.key, self._calls.key)
+            evidence["value_from"] = "another-key" if is_elsewhere else "refused-write"
+        if orders := self._orders():
+            evidence["orders"] = orders
         return evidence
+
+    def _orders(self) -> dict[str, Any]:
+        """Return the graph of the witness's configurations, if it is small: their states, and the steps."""
+        witness, names = self._witness, self._explanation.names
+        if witness.keys is not None or len(witness.members) > MAX_DRAWN_STEPS:
+            return {}
+        calls, kinds = self._calls.restricted(names.members), self._kinds
+        transitions = Transitions(self._data_type.model, kinds, kinds.values[kinds.initial])
+        steps = list(islice(plain_graph.steps(calls, transitions), MAX_DRAWN_STEPS + 1))
+        reached = dict.fromkeys([plain_graph.START, *(step.target for step in steps if step.target)])
+        # A data type's own proof may rest on more than the members, which then have an order.
+        if len(steps) > MAX_DRAWN_STEPS or any(
+            plain_graph.next_return(calls, end) == FOREVER for end in reached
+        ):
+            return {}
+        numbers = {configuration: number for number, configuration in enumerate(reached)}
+        states = [transitions.states[configuration.state] for configuration in reached]
+        return {
+            "states": [self._data_type.state(names, state) or show(state) for state in states],
+            "steps": [
+                {
+                    "from": numbers[source],
+                    "to": numbers[target] if target else None,
+                    "operation": names.brief(call),
+                }
+                for source, call, target in steps
+            ],
+        }
+
+    def _stray_write(self) -> Operation | None:
+        return self._explanation.stray_write if self._data_type.model.name in REGISTERS else None
 
     def nearby_writes(self, calls: Calls, kinds: Kinds) -> list[dict[str, Any]]:
         """Return the writes that a reader will ask about and the proof doesn't need, from the whole key.
 
         These are the last write that completed before the unexplained call, and those that overlap it.
+        A refused write of the value that it found is one too, as is the write of that value to another key.
         """
         stuck = self._stuck()
         if stuck is None or self._data_type.model.name not in REGISTERS:
@@ -122,14 +166,16 @@ class WitnessEvidence:
                 says[call] = "it would have written that value"
                 break
         shown = {self._calls.invokes[number] for number in self._shown}
-        found = {
-            call: self._history[calls.indices[call]]
-            for call in sorted(says)
-            if calls.invokes[call] not in shown
-        }
+        cited = {calls.indices[call]: why for call, why in says.items() if calls.invokes[call] not in shown}
+        if (stray := self._stray_write()) is not None:
+            error = self._history.errors.get(stray.index)
+            refusal = "it was refused" + ("" if error is None else f": {show(error)}")
+            is_elsewhere = self._key_named and not same(stray.key, self._calls.key)
+            cited.setdefault(stray.index, "that value, on another key" if is_elsewhere else refusal)
         return [
-            {name: getattr(write, name) for name in _CITED} | {"position": write.invoke, "says": says[call]}
-            for call, write in found.items()
+            {name: getattr(write, name) for name in _CITED}
+            | {"position": write.invoke, "says": cited[write.index]}
+            for write in (self._history[index] for index in sorted(cited))
         ]
 
     def _stuck(self) -> int | None:

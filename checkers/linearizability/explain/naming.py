@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from itertools import chain, compress, count
+from itertools import chain, compress, count, islice
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import FAIL as FAILED
@@ -107,16 +107,42 @@ class Names:
         )
         return value is not None and self._first_writer(possible, call, value) is not None
 
+    def written_elsewhere(self, call: int, value: Any) -> Operation | None:
+        """Return the only operation that writes this value, if it has another key and began in time."""
+        history = self._history
+        if value is None or not self._key_named:
+            return None
+        writers = list(islice(self._writers(range(len(history)), value), 2))
+        if len(writers) != 1 or history.key[writers[0]] == history.key[self.calls.indices[call]]:
+            return None
+        writer = history[writers[0]]
+        return writer if writer.invoke < self.calls.returns[call] else None
+
+    def may_be_written_between(self, first: int, last: int, value: Any) -> bool:
+        """Return whether some operation may have stored this value after one call and before another."""
+        since = self.operations[first].invoke
+        return any(
+            other.status != "fail"
+            and other.applied
+            and (other.status != "ok" or (other.complete or 0) > since)
+            and other.index in self._writers([other.index], value)
+            for other in self.others(last)
+        )
+
     def _first_writer(self, indices: Iterable[int], call: int, value: Any) -> Operation | None:
         history = self._history
         key = history.key[self.calls.indices[call]]
+        on_key = (index for index in indices if history.key[index] == key)
+        return next((history[index] for index in self._writers(on_key, value)), None)
+
+    def _writers(self, indices: Iterable[int], value: Any) -> Iterator[int]:
+        history = self._history
         for index in indices:
             asked = history.values[index]
             if history.functions[history.f[index]] == "cas" and isinstance(asked, (list, tuple)):
                 asked = asked[-1]
-            if history.key[index] == key and same(asked, value):
-                return history[index]
-        return None
+            if same(asked, value) and history.functions[history.f[index]] not in _LOOKS:
+                yield index
 
     def name(self, number: int) -> str:
         """Return a call in words, such as "read 7 (process 3, position 12)"."""

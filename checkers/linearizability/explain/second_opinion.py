@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ...models import Model
 
-GENERAL = frozenset({"configurations", "depth-first", "priced"})
+GENERAL = frozenset({"configurations", "depth-first", "priced", "graph"})
 CONFIGURATIONS_PER_CALL = 4
 LARGE_WITNESS_CALLS = 200
 LARGE_WITNESS_SECONDS = 1.0

@@ -5,10 +5,11 @@ This module only produces text; it decides nothing.
 
 from __future__ import annotations
 
+from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ...values import listed, name_of_key, sentence
+from ...values import listed, name_of_key, sentence, show
 from ..calls import NONE
 from .differences import difference
 from .forced_order import Stale, forced_order
@@ -171,8 +172,10 @@ class Explanation:
             writes = "no operation writes" if refused is None else f"only a failed {refused.f} wrote"
             if refused is not None and refused.status == "ok":
                 writes = f'only a cas that was answered "unequal" ({refused.by}, {refused.place}) would write'
+            if refused is None and self.stray_write is not None:
+                writes = f"was sent only to another key, {show(self.stray_write.key)}"
             return f"{self.name(call)} observed {value}, which {writes}{self.names.key_of(call)}"
-        if self.earlier is not None:
+        if self.earlier is not None and self._is_overwritten(self.earlier, start):
             since = f"{self._origin()}, and no operation wrote {value} since"
             return f"{self._too_late(call, '')}: {since}"
         left = "" if self._finds(start) else f", which left {self._value(self._holds(start))}"
@@ -181,6 +184,27 @@ class Explanation:
         if wrong is not None:
             return f"{self.name(call)} came after {self.name(start)}, and {wrong}"
         return f"{self.name(call)} came after {self.name(start)}{left}, and no operation wrote {value} since"
+
+    def _is_overwritten(self, earlier: int, start: int) -> bool:
+        """A read of another value shows an overwrite only if some operation can have written that value."""
+        found = self.kinds.values[self._holds(start)]
+        return not self._finds(start) or self.names.may_be_written_between(earlier, start, found)
+
+    @property
+    def overwriter(self) -> Operation | None:
+        """The acknowledged write that a stale call missed, if that is the explanation."""
+        write = None if self._stale is None else self.operations[self._stale.overwriter]
+        return write if write is not None and write.status != "info" else None
+
+    @cached_property
+    def stray_write(self) -> Operation | None:
+        """The likely source of a value that a key never held: a refused write, or a write of another key."""
+        if self._refutation.rule != "never-written" or self.earlier is not None:
+            return None
+        call = self._refutation.core[0]
+        if self._is_written_later(call):
+            return None
+        return self._refused(call) or self.names.written_elsewhere(call, self.kinds.values[self._needs(call)])
 
     def _too_late(self, reader: int, by: str) -> str:
         operation, value = self.operations[reader], self._value(self._needs(reader))
@@ -247,7 +271,10 @@ class Explanation:
                 ]
             failed = f"The {refused.f} at {refused.place} failed, so it did not store this value"
             return [
-                f"{failed}. (If it only timed out, give it the type `info` in the history, not `fail`.)",
+                (
+                    f"{failed}. (If it may have taken effect, its type must be `info` and not `fail`. "
+                    "An adapter records `fail` by raising `Failed`, or by its pattern `failed`.)"
+                ),
                 never,
             ]
         start, sentences = self.names.brief(self.start), []

@@ -173,7 +173,7 @@ def read_the_same(file, one, key, other):
     return bool(read_by(file[one]) & read_by(file[other]))
 
 
-@fact(r"TXN appended \d+ to KEY, having read it before transaction \d+ appended VALUE")
+@fact(r"TXN appended \d+ to KEY, and its read of that key did not show that transaction \d+ appended VALUE")
 def read_without(file, reader, key, value):
     return any(f == "r" and its_key == key and value not in found for f, its_key, found in file[reader].value)
 
