@@ -17,6 +17,7 @@ from splitbrain.histories.errors import HOW_TO_CONVERT
 from splitbrain.histories.function_names import obstacle
 
 from ..errors import UsageError
+from ..verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -145,7 +146,9 @@ def decide(case: HistoryToDecide) -> CheckResult:
                 )
 
             level = options.consistency
-            return decide_between(level, at_level) if level in BETWEEN else at_level(level)
+            result = decide_between(level, at_level) if level in BETWEEN else at_level(level)
+            is_limited = result.valid == "unknown" and not result.cause and budget.ended
+            return replace(result, cause=Cause.NOT_DECIDED) if is_limited else result
     except (ModelMismatch, ModelError, LevelError) as error:
         if isinstance(error, ModelMismatch) and is_built_in(type(model)):
             _refuse_misnamed(history, [type(model)], error)

@@ -176,7 +176,12 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
         )
     night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
     if repr(spec) not in tried:
-        words = ["replay", str(run), "--once", *allowing(spec.endpoints.values() if due.tests else allowed_urls())]
+        words = [
+            "replay",
+            str(run),
+            "--once",
+            *allowing(spec.endpoints.values() if due.tests else allowed_urls()),
+        ]
         with _scratch(store, night.campaign) as work:
             verdicts = tried[repr(spec)] = list(_tries(words, spec, work))
             if verdicts[-1]["valid"] is False:

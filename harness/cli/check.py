@@ -123,7 +123,13 @@ def _as_json(verdict: Verdict) -> str:
 def _as_text(verdict: Verdict) -> str:
     from ..report.verdict import render_verdict
 
-    return render_verdict(with_context(verdict), verbose=is_verbose())
+    document, cycles = with_context(verdict), []
+    if is_verbose() and verdict.violations and verdict.history is not None:
+        from ..report.explanation import further_cycles
+        from ..report.text import terminal_width
+
+        cycles = further_cycles(document, verdict.history, terminal_width())
+    return render_verdict(document, verbose=is_verbose(), further=cycles)
 
 
 def _opened(path: Path) -> Path:

@@ -131,9 +131,7 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
             return _search(directory, options, json_output=json_output)
         _no_options(options, ("kind", "output"), "is for --on sim --search")
         _no_options(options, REPLAY_FILE_OPTIONS, "is for replay files")
-        return _run_again(
-            directory, options, store, json_output=json_output
-        )
+        return _run_again(directory, options, store, json_output=json_output)
     if options["revision"] is not None:
         _no_options(options, ("output",), "can't record the code of another revision")
     _no_options(options, (*in_simulation, "once"), "is for run directories")
@@ -224,9 +222,7 @@ def _show(
 # Run directories.
 
 
-def _run_again(
-    directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool
-) -> int:
+def _run_again(directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool) -> int:
     record = read_record(directory)
     spec, on, true_time = record.spec, options["on"], options["true_time"]
     if true_time and not spec.skip_idle:

@@ -172,7 +172,9 @@ def show_verdict(document: dict[str, Any], *, json_output: bool) -> None:
     emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
 
 
-def run_with_progress(prepared: Prepared, store: Path, *, fail_fast: bool = False) -> tuple[Verdict, RunDirectory]:
+def run_with_progress(
+    prepared: Prepared, store: Path, *, fail_fast: bool = False
+) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run and print its progress; return its verdict and directory."""
     from ..api import describe, execute_run
     from ..backends.netns.network import become_root
@@ -199,6 +201,4 @@ def run_with_progress(prepared: Prepared, store: Path, *, fail_fast: bool = Fals
                 phase="" if phase == "main" else phase,
             )
 
-        return execute_run(
-            prepared, store, watch, fail_fast=fail_fast, say=partial(click.echo, err=True)
-        )
+        return execute_run(prepared, store, watch, fail_fast=fail_fast, say=partial(click.echo, err=True))

@@ -156,7 +156,7 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
         "fault": record.fault,
         "nodes": list(record.nodes),
         "down": list(record.silent),
-        "effect": _cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
+        "effect": cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
         **({"cut": sorted(map(list, cut))} if cut and not record.silent else {}),
         "began": _seconds(began),
         "ended": _seconds(record.cleared),
@@ -164,7 +164,7 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
     }
 
 
-def _cut_in_words(links: Collection[tuple[str, str]]) -> str:
+def cut_in_words(links: Collection[tuple[str, str]]) -> str:
     """Describe cut links, such as "n1 cut off from n2 and n3" or "n1 can't send to n2"."""
     if all((target, source) in links for source, target in links):
         clauses, mentioned = [], set[str]()

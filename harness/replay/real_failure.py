@@ -140,7 +140,12 @@ def rate_before(directory: RunDirectory) -> Rate:
         with suppress(UsageError):  # it is no run, or is still going on
             again, verdict = stored_record(other), other.read("verdict.json")
             is_replay = again.repeats.endswith(directory.path.name) and again.spec.plan == record.spec.plan
-            if again.repeats and is_replay and verdict["valid"] != "unknown" and not may_differ(record, again):
+            if (
+                again.repeats
+                and is_replay
+                and verdict["valid"] != "unknown"
+                and not may_differ(record, again)
+            ):
                 failed, runs = failed + _recurs(recorded, verdict["violations"]), runs + 1
     return Rate(failed, runs)
 

@@ -12,6 +12,8 @@ from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATE
 from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
+from ..verdict import Cause
+from .real_story import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap
 from .verdict import every_violation, headline, indented, joined, limits, what_was_tested
 from .witness.labels import label_of
@@ -45,7 +47,8 @@ def paragraph(verdict: Mapping[str, Any], *, with_proof: bool = True) -> str:
         proof = [where_the_proof_is(verdict)] if with_proof else []
         return " ".join([verdict["reason"], *([] if weaker else [LINEARIZATION_DEFINITION]), *proof])
     if verdict["valid"] == "unknown":
-        budget = f" {LIMIT_ADVICE}" if "limit of" in verdict["reason"] else ""
+        is_limited = any(check.get("cause") == Cause.NOT_DECIDED for check in verdict["checks"])
+        budget = f" {LIMIT_ADVICE}" if is_limited else ""
         return f"{verdict['reason']}{budget} {UNKNOWN_DEFINITION}"
     first, *others = verdict["violations"] or [{"summary": verdict["reason"]}]
     story = list((first.get("evidence") or {}).get("explanation", ()))
@@ -71,12 +74,27 @@ def render_explanation(
         if cites and not (history is not None and history.by_line):
             tested += wrap(POSITIONS, width)
         sections = every_violation(verdict, headline(verdict, width, colour=colour), width)
-        return joined([*sections, [*tested, *_proof_lines(verdict, width)]])
+        story = story_of(verdict)
+        told = [*wrap(story.heading, width), *indented(story.lines())] if story else []
+        cycles = further_cycles(verdict, history, width) if history is not None else []
+        return joined([*sections, cycles, told, [*tested, *_proof_lines(verdict, width)]])
     head = headline({**verdict, "reason": paragraph(verdict, with_proof=False)}, width, colour=colour)
     if verdict["valid"] is not True:
         return joined([[*head, *indented(tested)]])
     order = list(_orders(history, proof, width)) if history is not None and proof is not None else []
     return joined([[*head, *indented(tested)], order, _proof_lines(verdict, width)])
+
+
+def further_cycles(verdict: Mapping[str, Any], history: History, width: int) -> list[str]:
+    """Explain the anomalies of transactions beyond the one of each class that the checker reports."""
+    from .witness.further import anomalies_of
+
+    anomalies, lines = anomalies_of(verdict, history), []
+    for violation in anomalies.further if anomalies else ():
+        lines += wrap(f"Also: {violation['summary']}", width, rest=GAP)
+        for sentence in violation["evidence"].get("explanation", ()):
+            lines += wrap(sentence, width, f"{GAP}- ")
+    return lines
 
 
 def _proof_lines(verdict: Mapping[str, Any], width: int) -> list[str]:

@@ -101,7 +101,7 @@ def history_data(
         # None: each has a label of its own, in order.
         "label": None if len(labels) == len(chosen) else pack(numbers),
         "labels": pack_texts(labels),
-        "faults": list(_faults(history.nemesis, origin_of(history)))[:MAX_FAULTS],
+        "faults": list(fault_spans(history.nemesis, origin_of(history)))[:MAX_FAULTS],
         "unread": pack_texts(unread_text(history, index) for index in chosen) if history.unread else None,
         **_times(history, part),
     }
@@ -195,7 +195,7 @@ def _times(history: History, part: slice) -> dict[str, Any]:
     return {"time": pack(differences(starts)), "length": pack(lengths), "ticks": unit == 1}
 
 
-def _faults(
+def fault_spans(
     nemesis: Sequence[Mapping[str, Any]], origin: int
 ) -> Iterator[tuple[str, int, int | None, int | None, int | None]]:
     """Yield each fault with the positions and times of its begin and end.

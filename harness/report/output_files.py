@@ -119,6 +119,15 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
                 each[name] = round(each[name] - origin, 6) if is_there else None
         document["context"] = {"operations": operations}
         document["context"] |= {"in_nanoseconds": True} if verdict.history.has_nanoseconds else {}
+        if verdict.history.format in ("edn", "jepsen-log") and not lines:
+            from .jepsen_context import jepsen_context
+
+            document["context"] |= jepsen_context(verdict.history, verdict.model, operations)
+        if "logs" in document["context"]:
+            from ..judging.symptoms import with_symptoms
+
+            checks = [with_symptoms(check, verdict.history) for check in verdict.checks]
+            document["violations"] = [found.to_json() for check in checks for found in check.violations]
     return document
 
 

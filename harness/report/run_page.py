@@ -35,7 +35,7 @@ from ..support.slow_steps import slow_step
 from ..sweep.report.race import race_of
 from ..verdict import GATES
 from .history_data import MICROSECOND
-from .logs import log_excerpts
+from .logs import log_tails
 from .measurements import measured_rows, sensitivity_lines
 from .output_files import write_text
 from .pages import render
@@ -193,7 +193,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
             for line in sensitivity_lines(verdict.get("sensitivity"), UNWRAPPED_WIDTH)
         ],
         **{"diagram": "", "close_up": "", "no_diagram": ""} | diagrams,
-        logs=list(log_excerpts(directory, outcome, moment)),
+        logs=list(log_tails(directory)),
         began=record.started,
         versions=f"splitbrain {record.splitbrain}, Python {record.python}, {record.platform}",
     )

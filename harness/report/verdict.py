@@ -49,9 +49,17 @@ LOW_SENSITIVITY_SHARE = 0.5
 
 
 def render_verdict(
-    verdict: Mapping[str, Any], *, width: int | None = None, colour: bool | None = None, verbose: bool = False
+    verdict: Mapping[str, Any],
+    *,
+    width: int | None = None,
+    colour: bool | None = None,
+    verbose: bool = False,
+    further: Sequence[str] = (),
 ) -> str:
-    """Return the JSON form of a verdict as text. `width` and `colour` default to those of the terminal."""
+    """Return the JSON form of a verdict as text. `width` and `colour` default to those of the terminal.
+
+    With `verbose`, the lines of `further` follow the violations.
+    """
     width = terminal_width() if width is None else width
     head = headline(verdict if verbose else _with_first_reason(verdict), width, colour=colour)
     tested = [*what_was_tested(verdict, width, verbose=verbose), *limits(verdict, width, verbose=verbose)]
@@ -65,7 +73,7 @@ def render_verdict(
     if not violations:
         return joined([[*head, *indented(tested)], *after])
     if verbose:
-        return joined([*every_violation(verdict, head, width), tested, *after])
+        return joined([*every_violation(verdict, head, width), further, tested, *after])
     from .witness.view import clearest_first
 
     first, violations = violations[0], clearest_first(violations)

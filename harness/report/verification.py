@@ -21,15 +21,13 @@ def render_verification(found: Verification, history: Path, check: str = "", ver
     `check` names the check of a run that wrote the certificate, and `verdict` is that run's, such as VALID.
     """
     word, width = {True: "HOLDS", False: "REFUSED", "unknown": "UNKNOWN"}[found.holds], terminal_width()
-    reason, assumed, assumptions = found.reason.partition(" Assumed: ")
+    reason = found.reason
     which = f"The verdict of the {check} check, {verdict}," if check else "The verdict"
     if found.holds is True:
         reason = f"{which} is confirmed by an independent check of its proof. {reason}"
     elif check:
         reason = f"{which} is not confirmed. {reason}"
     lines = coloured(wrap(reason, width, f"{word}  ", GAP), word)
-    if assumed:
-        lines += wrap(f"Assumed: {assumptions}", width, GAP)
     commands = ["next:   add a longer --time-limit, or more --max-memory"] if found.limited else []
     if found.holds is False:
         lines += wrap(

@@ -24,7 +24,7 @@ DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
 WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
 """A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
 _TIME_OF_DAY = re.compile(r"^.{0,60}?(?<![\d:])(\d\d?):(\d\d):(\d\d(?:[.,]\d+)?)")
-_COMPLAINT = re.compile(
+COMPLAINT = re.compile(
     r"err|fatal|panic|fail|corrupt|can(no|')t|could not|unable|invalid|missing|\bno\b.*\bfound|not found",
     re.IGNORECASE,
 )
@@ -98,7 +98,7 @@ def telling_lines(log: Path, began: float, since: float, most: int) -> list[str]
     kinds = [
         kind
         for kind, line in (later.items() if has_times else reversed(later.items()))
-        if kind not in earlier or (_COMPLAINT.search(line) and "warn" not in line.lower())
+        if kind not in earlier or (COMPLAINT.search(line) and "warn" not in line.lower())
     ]
-    best = sorted(kinds, key=lambda kind: (not _COMPLAINT.search(later[kind]), kind in earlier))[:most]
+    best = sorted(kinds, key=lambda kind: (not COMPLAINT.search(later[kind]), kind in earlier))[:most]
     return [line for kind, line in later.items() if kind in best]

@@ -73,11 +73,23 @@ def quoted_in_any_format(history: History, positions: Sequence[int]) -> list[str
     """Return the lines of those operations in one list, also if the file is in the native format."""
     if found := quoted(history, positions):
         return list(dict.fromkeys(line for lines in found.values() for line in lines))
+    lines = {line for pair in native_lines(history, positions).values() for line in pair}
+    return sorted(lines, key=lambda line: int(line.partition(":")[0]))
+
+
+def native_lines(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
+    """Return the numbered lines of each operation's invocation and completion, in a native format."""
     if history.lines is None or history.format not in OF_LINES:
-        return []
-    ends = (history.complete[bisect_left(history.invoke, each)] for each in positions)
-    numbers = {history.lines[each] for each in (*positions, *ends) if 0 <= each < history.lines.count}
-    return [f"{number}: {text[:MAX_CHARS]}" for number, text in _lines_of(history.source, numbers).items()]
+        return {}
+    numbers = {}
+    for position in positions:
+        ends = (position, history.complete[bisect_left(history.invoke, position)])
+        numbers[position] = [history.lines[end] for end in ends if 0 <= end < history.lines.count]
+    texts = _lines_of(history.source, {number for pair in numbers.values() for number in pair})
+    return {
+        position: [f"{number}: {texts[number][:MAX_CHARS]}" for number in pair if number in texts]
+        for position, pair in numbers.items()
+    }
 
 
 def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:

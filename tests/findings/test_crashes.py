@@ -234,3 +234,8 @@ def test_a_failed_boot_has_one_name_wherever_its_logged_copy_interrupts_it():
 def test_a_title_has_no_time_zone_or_process_id_but_the_shape_of_stored_ids_stays():
     found = cause_of("exit status 1", "2026-01-01 10:00:00.169 UTC [30620] FATAL: no lock file")
     assert (found.title, found.shape) == ("FATAL: no lock file", "UTC [_] FATAL: no lock file")
+
+
+def test_a_frame_without_a_name_is_skipped():
+    log = f"{BACKTRACE}\n#0  0x00007f02 in ?? ()\n#1  0x00005505 in Journal::load () at j.cpp:2"
+    assert list(cause_of("signal 6 (SIGABRT)", log).frames) == ["Journal::load"]

@@ -128,19 +128,25 @@ def test_what_a_program_cannot_have_is_refused(run, program, flags, words):
 
 
 @pytest.mark.slow
-def test_a_run_is_checked_without_its_program_and_repeated_only_with_an_allowed_one(run, splitbrain, program):
+def test_a_run_is_checked_without_its_program_and_repeated_only_with_an_allowed_one(
+    run, splitbrain, program, monkeypatch, tmp_path
+):
     kept = run(program(ECHO), "echo").run
     assert splitbrain("replay", kept).code == 0
 
     with Path("node").open("a") as file:
         file.write("\n# changed\n")
+    assert splitbrain("replay", kept).code == 0, "its maker may try an edit"
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "another user"))
     refused = splitbrain("replay", kept)
     assert (refused.code, "--allow" in refused.reason) == (64, True), refused.reason
     assert splitbrain("replay", kept, "--allow", "node").code == 0
 
     Path("node").unlink()
     assert splitbrain("check", kept).code == 0
-    assert splitbrain("replay", kept).code == 0, "the run has a copy of its program"
+    assert splitbrain("replay", kept, "--allow", f"{kept}/code").code == 0, (
+        "the run has a copy of its program"
+    )
 
 
 @pytest.mark.slow

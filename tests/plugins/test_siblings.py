@@ -7,8 +7,11 @@ import sys
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from splitbrain.plugins.source_files import load_file, roots_of
+from splitbrain.spec.record import stored_record, write_record
+from splitbrain.store.directory import RunDirectory
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 
@@ -73,6 +76,8 @@ def test_a_sibling_is_sent_to_nodes_kept_with_the_run_and_asked_about_when_chang
     ran = splitbrain("run", "source/counter.py:Counters", "--faults", "none", "--time-limit", 0.5, "--json")
     assert [each["valid"] for each in json.loads(ran.stdout)["checks"]] == [True, True]
     write(source, parts_in_sums="raise SystemExit(9)")
+    foreign = RunDirectory(tmp_path / "store/counters/latest")
+    write_record(foreign, replace(stored_record(foreign), started="2020-01-01T00:00:00+00:00"))
     refused = splitbrain("replay", "store/counters/latest")
     assert (refused.returncode, f"--allow {source}/parts" in refused.stderr) == (64, True)
     shutil.rmtree(source)

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from splitbrain.report.logs import lines_around
+from splitbrain.report.logs import NodeLog
 from splitbrain.support.log_lines import lines_near, telling_lines
 
 BEGAN = datetime(2026, 3, 1, 23, 59, 58, tzinfo=UTC).timestamp()
@@ -22,16 +22,19 @@ BEGAN = datetime(2026, 3, 1, 23, 59, 58, tzinfo=UTC).timestamp()
 @pytest.mark.parametrize(
     "times", [("23:59:55", "00:00:00", "00:00:01"), ("05:29:55", "05:30:00", "05:30:01")]
 )
-def test_the_marker_stands_at_the_moment_in_any_format_and_zone_and_past_midnight(form, times):
+def test_lines_are_timed_in_any_format_and_zone_and_past_midnight(form, times, tmp_path):
     start, before, after = (form.format(time, "x") for time in times)
-    lines = lines_around([start, before, "  its second line", after], BEGAN, 3.0)
-    assert lines[:3] == [start, before, "  its second line"]
-    assert "at 3.000 s" in lines[3]
-    assert lines[4:] == [after]
+    (log := tmp_path / "node.log").write_text(f"{start}\n{before}\n  its second line\n{after}")
+    lines = NodeLog("n1", log, BEGAN).lines_around(3.0)
+    assert [round(line.time, 1) for line in lines] == [-2.6, 2.4, 2.4, 3.4]
 
 
-def test_a_log_without_times_has_no_such_lines():
-    assert lines_around(["listening on 10.0.0.1:2379", "ready"], BEGAN, 3.0) == []
+def test_a_line_without_a_time_has_that_of_its_arrival(tmp_path):
+    (log := tmp_path / "node.log").write_bytes(b"one\ntwo\n\xff three")
+    assert NodeLog("n1", log, BEGAN).lines_around(3.0) == []
+    (tmp_path / "node.times").write_text("4 6000000000\n15 7500000000\n20 8")
+    lines = NodeLog("n1", log, BEGAN, origin=5 * 10**9).lines_around(3.0)
+    assert [(line.time, line.text) for line in lines] == [(1, "one"), (2.5, "two"), (2.5, "\ufffd three")]
 
 
 def test_an_excerpt_for_a_finding_leaves_out_what_the_server_always_logs(tmp_path):

@@ -176,3 +176,9 @@ def test_a_file_names_commands_so_it_is_loaded_only_if_the_user_named_it(tmp_pat
 def test_the_example_of_the_manual_has_the_workloads_of_its_operations():
     example = DOCS / "examples" / "etcd.toml"
     assert registry.find("systems", str(example)).value.workloads == ("register", "read-write")
+
+
+def test_a_failure_under_another_status_is_told_what_it_lacks():
+    call = CallTable(get="http://x", ok="OK", failed="no leader")
+    with pytest.raises(UnclearAnswerError, match="needs `status = 503`"):
+        interpret(call, Reply(503, success=False, text="no leader"))

@@ -19,8 +19,6 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from splitbrain.systems.contract import SECOND
-
 from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
@@ -40,15 +38,14 @@ from ...store.directory import RunDirectory
 from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
-from ...support.log_lines import telling_lines
 from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
 from ..real_search import on_ext4
+from ..real_story import story_of
 from ..run_page import kept_verdict
 from ..stored_story import read_story
 from ..text import plural
-from ..witness.view import witness_of
 from .markdown import Material, render_issue
 from .steps import forming_code
 
@@ -61,7 +58,6 @@ if TYPE_CHECKING:
 ISSUE = "issue.md"
 ADAPTER = "adapter"
 SEEN_ONCE = "The failure was seen in one run, and how often it recurs has not been measured."
-LOG_LINES, LOG_LEAD_SECONDS = 8, 3.0
 WORK, HERE = "@WORK@", "@HERE@"
 """These stand for the folder that a start script makes, and for the one that it is in."""
 SCRIPT = """\
@@ -114,6 +110,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         attached |= {
             f"{node}/": "its data folder after the fault, and a script that starts it" for node in struck
         }
+        logs = _logs_of_trial(run, record, verdict)
         material = Material(
             system=system,
             record=record,
@@ -122,7 +119,8 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             functions=_functions(run),
             starts=starts,
             forming=forming_code(target / ADAPTER),
-            logs=_logs(run, record, violation, verdict),
+            logs=logs,
+            real_story=None if any(logs.values()) else story_of({**verdict, "run": run.path}, violation),
             recurrence=list(_recurrence(directory, system, kind, record.spec)),
             command=_command(record, target),
             story=read_story(run.path),
@@ -227,26 +225,15 @@ def _functions(run: RunDirectory) -> list[str]:
         return list(dict.fromkeys(event["f"] for event in events if event["type"] == "invoke"))
 
 
-def _logs(
-    run: RunDirectory, record: RunRecord, violation: Mapping[str, Any], verdict: Mapping[str, Any]
-) -> dict[str, list[str]]:
-    """Return what each node logged during the trial, from the last crash on, or around the violation."""
-    context = verdict.get("context") or {}
-    witness = witness_of(violation, context)
-    struck = [
-        f["began"] for f in context.get("faults", ()) if f["id"] == context.get("strike", {}).get("id", "")
-    ]
-    since = min([*struck, (witness.moment or 0.0) - LOG_LEAD_SECONDS])
-    began = (record.outcome and record.outcome.wall_clock) or 0.0
-    logs = sorted(run.nodes.glob("*/node.log"))
-    race, trials = race_of(context), record.spec.plan.trials or ()
-    if race:
-        since = race.record.began / SECOND
-    lines = {}
-    for log in logs:
-        of_trial = lines_of_trial(log, began, race.trial, race.record, trials) if race else []
-        lines[log.parent.name] = of_trial or telling_lines(log, began, since, LOG_LINES)
-    return lines
+def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Return what each node logged during the run's trial, if it had one."""
+    if not (race := race_of(verdict.get("context"))):
+        return {}
+    began, trials = (record.outcome and record.outcome.wall_clock) or 0.0, record.spec.plan.trials or ()
+    return {
+        log.parent.name: lines_of_trial(log, began, race.trial, race.record, trials)
+        for log in sorted(run.nodes.glob("*/node.log"))
+    }
 
 
 def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) -> Iterator[str]:

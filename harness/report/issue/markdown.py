@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.record import RunRecord
+    from ..real_story import RealStory
     from ..stored_story import Story
 
 MAX_TITLE_CHARACTERS = 140
@@ -69,6 +70,7 @@ class Material:
     """What `shrink` has shown of this run's plan, if anything."""
     story: Story | None = None
     """That of a shrunk simulated run."""
+    real_story: RealStory | None = None
     forming: Sequence[str] = ()
     """The adapter's lines that form the cluster."""
 
@@ -110,7 +112,7 @@ def render_issue(material: Material) -> str:
         "What happened": _happened(material, witness),
         "Steps to reproduce": _replay_steps(material) if material.is_simulated else _steps(material, witness),
         "How often": map(text, material.recurrence),
-        "Logs": (f"{text(node)}:\n\n{block(lines)}" for node, lines in material.logs.items() if lines),
+        "Logs": _logs(material),
         "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
     }
     parts = [f"# {text(title(material, witness))}", text(witness.summary)]
@@ -120,13 +122,19 @@ def render_issue(material: Material) -> str:
     return "\n\n".join(parts) + "\n"
 
 
+def _logs(material: Material) -> Iterator[str]:
+    if (story := material.real_story) is not None:
+        yield f"{text(story.heading)}\n\n{block(story.lines())}"
+    yield from (f"{text(node)}:\n\n{block(lines)}" for node, lines in material.logs.items() if lines)
+
+
 def title(material: Material, witness: WitnessView) -> str:
     """Name the symptom and what brings it about."""
     evidence, context = material.violation.get("evidence", {}), material.verdict.get("context") or {}
     symptom = evidence.get("cause") or {
         "LIVE": "never serves again",
         "UNREADABLE": "a key can't be read any more",
-        "LIN": _wrong_answer(witness),
+        "LIN": _wrong_answer(witness, evidence),
         **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
     }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
     needs = evidence.get("signature", {}).get("needs")
@@ -146,11 +154,11 @@ def title(material: Material, witness: WitnessView) -> str:
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
 
 
-def _wrong_answer(witness: WitnessView) -> str:
+def _wrong_answer(witness: WitnessView, evidence: Mapping[str, Any]) -> str:
     if witness.blamed is None:
         return "not linearizable"
     function = witness.blamed.label.split()[0]
-    if function in ("read", "get") and " was overwritten by " in witness.summary:
+    if function in ("read", "get") and "overwritten_by" in evidence:
         return f"a `{function}` returned an overwritten value"
     return f"`{function}` has an impossible result"
 

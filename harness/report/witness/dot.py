@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..text import printable, wrap
+from .orders import orders_graph
 from .view import WitnessView, witness_of
 
 if TYPE_CHECKING:
@@ -47,7 +48,24 @@ def render_dot(verdict: Mapping[str, Any]) -> str | None:
             *(f"    {line}" for line in _violation(f"v{number}", witness)),
             "  }",
         ]
+    for number, violation in enumerate(verdict["violations"]):
+        lines += _orders(f"orders{number}", violation)
     return "\n".join([*lines, "}", ""])
+
+
+def _orders(prefix: str, violation: Mapping[str, Any]) -> Iterator[str]:
+    if not (graph := orders_graph(violation)):
+        return
+    key = violation["evidence"].get("key")
+    heading = "Every order, and where it ends" + ("" if key is None else f", on key {key}")
+    yield f"  subgraph cluster_{prefix} {{"
+    yield f'    label={_quoted(heading)}; color="#dadce0";'
+    for number, node in graph.nodes(data=True):
+        style = 'shape=plaintext, style="", fontcolor="#b3261e"' if node["dead_end"] else "shape=ellipse"
+        yield f"    {prefix}_{number} [label={_quoted(node['label'])}, {style}];"
+    for source, target, edge in graph.edges(data=True):
+        yield f"    {prefix}_{source} -> {prefix}_{target} [label={_quoted(edge['label'])}];"
+    yield "  }"
 
 
 def _violation(prefix: str, witness: WitnessView) -> Iterator[str]:

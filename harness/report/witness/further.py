@@ -124,6 +124,8 @@ class Anomalies(NamedTuple):
     """The strongest level that holds; None if none does, and "" if that is not known."""
     counts: Sequence[tuple[str, int]]
     is_all: bool
+    further: Sequence[Mapping[str, Any]] = ()
+    """The violations that the verdict lacks, if they share no transaction with an earlier one."""
 
 
 def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | None:
@@ -139,6 +141,7 @@ def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | No
         return None
     holds, level, model = found[0]["holds"], verdict["checks"][0]["checker"], _model(verdict)
     counts: Counter[str] = Counter()
+    further: list[Mapping[str, Any]] = []
     budget, forgotten = Budget(SECONDS), set[int]()
     for _ in range(MAX_ROUNDS):
         fresh = set[int]()
@@ -153,10 +156,19 @@ def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | No
         result = check_isolation(_without_reads(history, forgotten), model, consistency=level, budget=budget)
         if result.valid is not False:
             return Anomalies(
-                holds, _named(counts), result.valid is True or forgotten.issuperset(range(len(history)))
+                holds,
+                _named(counts),
+                result.valid is True or forgotten.issuperset(range(len(history))),
+                further,
             )
         found = [each.evidence for each in result.violations]
-    return Anomalies(holds, _named(counts), is_all=False)
+        altered = {history.invoke[index] for index in forgotten}
+        further += [
+            violation.to_json()
+            for violation in result.violations
+            if altered.isdisjoint(operation["position"] for operation in violation.evidence["operations"])
+        ]
+    return Anomalies(holds, _named(counts), is_all=False, further=further)
 
 
 def _named(counts: Counter[str]) -> list[tuple[str, int]]:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import networkx as nx
 
+from .orders import orders_graph
 from .view import witness_of
 
 if TYPE_CHECKING:
@@ -13,7 +14,10 @@ if TYPE_CHECKING:
 
 
 def render_graphml(verdict: Mapping[str, Any]) -> str | None:
-    """Return one graph of all violations that name operations; None if none does."""
+    """Return one graph of all violations that name operations; None if none does.
+
+    Programs take each node for an operation, so configurations are added only for `--method graph`.
+    """
     witnesses = (witness_of(each, verdict.get("context")) for each in verdict.get("violations", ()))
     whole: nx.DiGraph[str] = nx.DiGraph()
     for number, witness in enumerate(each for each in witnesses if each.operations):
@@ -24,4 +28,6 @@ def render_graphml(verdict: Mapping[str, Any]) -> str | None:
             whole.add_node(f"v{number}_{position}", violation=witness.summary, **fields)
         for source, target, edge in graph.edges(data=True):
             whole.add_edge(f"v{number}_{source}", f"v{number}_{target}", **edge)
+    for number, violation in enumerate(verdict["violations"] if verdict.get("method") == "graph" else ()):
+        whole.update(nx.relabel_nodes(orders_graph(violation), f"orders{number}_{{}}".format))
     return "\n".join([*nx.generate_graphml(whole), ""]) if whole else None

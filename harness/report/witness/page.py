@@ -16,11 +16,13 @@ from ...findings.fingerprint import title_of_run
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text
 from ..pages import for_script, render
+from ..real_story import story_of
 from ..run_timeline import lanes, notes_data
 from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
+from .orders import draw_orders, orders_graph
 from .svg import draw_bars
 from .view import POSITIONS, WitnessEvent, WitnessView, clearest_first, witness_of
 
@@ -62,6 +64,8 @@ def common_parts(
     losses = [each for each in violations if "lost" in (each.get("evidence") or {})]
     if lost:  # the table has them all
         violations = [each for each in violations if not any(each is loss for loss in losses[1:])]
+    anomalies = anomalies_of(verdict, history)
+    violations += anomalies.further if anomalies else ()
     kinds = [each.get("kind") for each in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
@@ -72,14 +76,23 @@ def common_parts(
     data = history_data(
         history, spots[0]["focus"] if spots else None, proof if verdict["valid"] is True else None
     )
+    context = verdict.get("context") or {}
+    if with_charts:  # Jepsen may call a partition just "start"
+        names = {round(fault["began"] * 1e6): fault["fault"] for fault in context.get("faults", ())}
+        data["faults"] = [
+            (names.get(began, name), begin, end, began, ended)
+            for name, begin, end, began, ended in data["faults"]
+        ]
     charts = _charts(data, history, sections) if with_charts else {}
     origin = origin_of(history)
     word = WORDS[verdict["valid"]]
     source = printable(str(verdict.get("file") or verdict.get("run") or "a history"))
+    is_of_a_test = "run" in verdict or "logs" in context
     first = sections[0]["witness"] if sections else None
     return {
         "title": f"{word.capitalize()}: {source}",
-        "heading": printable(title_of_run(verdict.get("violations", ()))) if "run" in verdict else "",
+        "heading": printable(title_of_run(verdict.get("violations", ()))) if is_of_a_test else "",
+        "real_story": story_of(verdict),
         "word": word,
         "source": source,
         "paragraph": first.summary if first else printable(paragraph(verdict, with_proof=False)),
@@ -93,7 +106,7 @@ def common_parts(
         "positions": POSITIONS,
         "clock": clock,
         "prefix": prefix_of(violations[chosen[0]], verdict, history, proof) if violations else None,
-        "anomalies": anomalies_of(verdict, history),
+        "anomalies": anomalies,
         "lost": lost,
         "lost_in_all": lost_in_all,
         "has_faults": bool(data["faults"]),
@@ -151,6 +164,7 @@ def section_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None, 
         "witness": witness,
         "graph": graph,
         "figure": (draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
+        "orders": draw_orders(orders_graph(violation)),
         "labels": labels,
         "operations": [_row(each, witness, labels) for each in witness.operations or cited],
     }

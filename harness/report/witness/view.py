@@ -116,7 +116,7 @@ class WitnessView(NamedTuple):
     is_open: bool = False
     """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
     quoted: Sequence[str] = ()
-    """The operations as their file has them, if its reading was guessed."""
+    """The operations as their file has them, if its reading was guessed or the lines say more."""
 
     def graph(self) -> nx.DiGraph[int]:
         """Return the graph from which the pictures, DOT and GraphML are made (see `witness_graph`).
@@ -203,7 +203,9 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
     later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     if later:
         where += f" The next fault was {later[0].text} at {clock(later[0].began)}."
-    where = " ".join(filter(None, (where, printable(context.get("size", "")))))
+    where = " ".join(
+        filter(None, (where, *map(printable, [context.get("size", ""), *context.get("remarks", ())])))
+    )
     plain = not operations and "notes" not in evidence
     quoted = [
         line for each in operations or cited for line in placed.get(each.position, {}).get("quoted", ())

@@ -82,6 +82,9 @@ class Described(Servers):
             nodes = [member for member in node.cluster if member.role == (role or node.role)]
             members = ",".join(fill(self.server.member, self._variables(member, node)) for member in nodes)
             variables[f"members.{role}".rstrip(".")] = members
+            others = (member for member in nodes if member.name != node.name)
+            peers = ",".join(fill(self.server.member, self._variables(member, node)) for member in others)
+            variables[f"peers.{role}".rstrip(".")] = peers
         return variables
 
     def _variables(self, node: ServerNode, seen_from: ServerNode | None = None) -> dict[str, Any]:
@@ -91,6 +94,7 @@ class Described(Servers):
                 for name in ("name", "number", "address", "port", "folder", "home")
             },
             **{f"settings.{name}": value for name, value in self.settings.items()},
+            "index": str(node.number - 1),
             "first": (seen_from or node).cluster[0].address,
             **{f"first.{member.role}": member.address for member in node.cluster if member.number == 1},
             "here": str(self.here),

@@ -134,9 +134,9 @@ def interpret(call: CallTable, reply: Reply) -> Any:
     matches = {name: found for name, answer in call.answers.items() if (found := reply.search(answer))}
     failed = call.answers.get("failed")
     if not matches and failed and failed.match and re.search(failed.match, reply.text):
-            raise UnclearAnswerError(
-                f"the answer has the text of `failed`, which needs `status = {reply.status}` to match: {reply}"
-            )
+        raise UnclearAnswerError(
+            f"the answer has the text of `failed`, which needs `status = {reply.status}` to match: {reply}"
+        )
     if len(matches) != 1:
         raise UnclearAnswerError(f"the answer matches {' and '.join(matches) or 'no pattern'}: {reply}")
     ((outcome, found),) = matches.items()

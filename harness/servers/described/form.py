@@ -21,8 +21,8 @@ Timespan = Annotated[float, Meta(gt=0)]
 
 METHODS = ("get", "post", "put", "patch", "delete")
 OUTCOMES = ("value", "absent", "ok", "refused", "failed")
-OF_ANY_NODE = ("name", "number", "address", "port", "here")
-OF_A_SERVER = (*OF_ANY_NODE, "folder", "home", "first", "members")
+OF_ANY_NODE = ("name", "number", "index", "address", "port", "here")
+OF_A_SERVER = (*OF_ANY_NODE, "folder", "home", "first", "members", "peers")
 
 
 class Answer(Struct, frozen=True, forbid_unknown_fields=True):
@@ -210,7 +210,7 @@ def _check_server(path: Path, server: Server, settings: list[str]) -> None:
     known = [
         *OF_A_SERVER,
         *settings,
-        *(f"{name}.{role}" for role in server.roles for name in ("first", "members")),
+        *(f"{name}.{role}" for role in server.roles for name in ("first", "members", "peers")),
     ]
     _check_required(path, server)
     tables: dict[str, Process] = {
@@ -237,7 +237,7 @@ def _check_server(path: Path, server: Server, settings: list[str]) -> None:
             for word in () if command is None else arguments(command):
                 check(word, known)
     with _at(path, "`member`"):
-        check(server.member, [name for name in known if not name.startswith("members")])
+        check(server.member, [name for name in known if not name.startswith(("members", "peers"))])
 
 
 def _check_required(path: Path, server: Server) -> None:

@@ -1,0 +1,139 @@
+"""What a folder of Jepsen or Maelstrom tells about a violation: its nodes, faults and logs.
+
+The result has the form of a run's context (`judging/context.py`), with these further fields:
+
+    logs         each log in the folder, as its node and its path
+    wall_clock   the second of the day at which the history's clock began, if `jepsen.log` has it
+    remarks      sentences on what was derived, and on what the stale reads have in common
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.isolation.levels import REGISTERS
+from splitbrain.checkers.values import listed
+from splitbrain.histories.dialects.quoting import native_lines
+from splitbrain.histories.directories import files_of
+from splitbrain.histories.jepsen_store import Cluster, cluster_of
+
+from ..judging.context import cut_in_words
+from ..judging.stale_reads import stale_reads
+from .history_data import SECOND, fault_spans, origin_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.histories import History
+
+DERIVED = "The history names no nodes, so they are derived from the process numbers, as Jepsen assigns them."
+_NODE = re.compile(r':node [":]([\w.-]+)')
+_GRUDGE = re.compile(r'[":]([\w.-]+)"? (?:#\{|[\[(])([^})\]]*)')
+_FIELD = re.compile(r", :([\w?-]+) ")
+USUAL_FIELDS = frozenset({"index", "time", "type", "process", "f", "value", "key"})
+
+
+def jepsen_context(
+    history: History, model: str | None, operations: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
+    """Return the context of some `operations` of a history in Jepsen's format."""
+    source = Path(history.source)
+    files = files_of(source) if source.is_dir() else []
+    file = files[0] if len(files) == 1 else source
+    cluster = cluster_of(file)
+    lines = native_lines(
+        replace(history, source=str(file)), [operation["position"] for operation in operations]
+    )
+    fields = {name for pair in lines.values() for line in pair for name in _FIELD.findall(line)}
+    derives = bool(cluster and cluster.nodes and cluster.concurrency) and "node" not in fields
+    placed = []
+    for operation in operations:
+        quoted = lines.get(operation["position"], [])
+        node = next(iter(_NODE.findall(" ".join(reversed(quoted)))), operation["node"])
+        if cluster and derives:
+            node = cluster.node_of(history.process[bisect_left(history.invoke, operation["position"])])
+        says_more = cluster is not None or not fields <= USUAL_FIELDS
+        placed.append({**({"quoted": quoted} if says_more else {}), **operation, "node": node})
+    faults = sorted(_faults(history, cluster.nodes if cluster else ()), key=lambda fault: fault["began"])
+    context: dict[str, Any] = {"operations": placed, **({"faults": faults} if faults else {})}
+    if cluster is None:
+        return context
+    in_common = _in_common(history, faults, cluster if derives else None) if model in REGISTERS else ""
+    return context | {
+        "logs": [(node, str(path)) for node, path in cluster.logs()],
+        "wall_clock": cluster.began,
+        "remarks": [in_common, DERIVED * derives],
+    }
+
+
+def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
+    """Yield the faults of the nemesis. It logs each step twice, and the second line says whom it hit."""
+    positions = [line["position"] for line in history.nemesis]
+    for name, begin, end, began, ended in fault_spans(history.nemesis, origin_of(history)):
+        if began is None or name.startswith(("check-", "stop")):
+            continue
+        first = bisect_left(positions, begin)
+        span = history.nemesis[first : None if end is None else bisect_left(positions, end) + 1]
+        steps = [line for line in span if line.get("f") == span[0].get("f")]
+        # A fault may be started again, on other nodes, before it is stopped.
+        starts = [began / 1e6 + (line.get("time", 0) - span[0]["time"]) / SECOND for line in steps[::2]]
+        for number, start in enumerate(starts):
+            value = steps[2 * number : 2 * number + 2][-1].get("value")
+            links = _cut_links(value)
+            hit = sorted({node for link in links for node in link}) or _named_nodes(value, nodes)
+            yield {
+                "id": None,
+                "fault": "partition" if links else "a fault" if name == "start" else name,
+                "nodes": hit,
+                "effect": cut_in_words(links) if links else ", ".join(hit),
+                "cut": sorted(map(list, links)),
+                "began": start,
+                "ended": None if ended is None else ended / 1e6,
+            }
+
+
+def _cut_links(value: Any) -> set[tuple[str, str]]:
+    """Read a partition's map from each node to those whose packets it drops. It was once logged as text."""
+    match value:
+        case ["isolated", dict(grudge)]:
+            lists = {
+                node: peers for node, peers in grudge.items() if isinstance(peers, list | tuple | frozenset)
+            }
+        case str() if value.startswith("Cut off"):
+            lists = {node: re.findall(r"[\w.-]+", peers) for node, peers in _GRUDGE.findall(value)}
+        case _:
+            return set()
+    return {(str(peer), str(node)) for node, peers in lists.items() for peer in peers}
+
+
+def _named_nodes(value: Any, nodes: Sequence[str]) -> list[str]:
+    words = re.findall(r"[\w.-]+", str(list(value) if isinstance(value, dict) else value))
+    return [node for node in nodes if node in words]
+
+
+def _in_common(history: History, faults: Sequence[Mapping[str, Any]], cluster: Cluster | None) -> str:
+    """Count the stale reads of the whole history, and say where they were."""
+    reads, origin = list(stale_reads(history)), origin_of(history)
+    if len(reads) < 2:
+        return ""
+    total = f"At least {len(reads):,} reads in the history are stale"
+    if cluster is None:
+        return f"{total}."
+    nodes = [cluster.node_of(read.process) for read in reads]
+    cut_off = sum(
+        any(_cuts_off(fault, node, (read.time - origin) / SECOND, len(cluster.nodes)) for fault in faults)
+        for node, read in zip(nodes, reads, strict=True)
+        if read.time is not None
+    )
+    share = "All" if cut_off == len(reads) else f"{cut_off:,}"
+    where = f" {share} of them began on a node that was cut off from the majority." if cut_off else ""
+    return f"{total}, on {listed(sorted(set(nodes)))}.{where}"
+
+
+def _cuts_off(fault: Mapping[str, Any], node: str, second: float, size: int) -> bool:
+    is_on = fault["began"] <= second and (fault["ended"] is None or second <= fault["ended"])
+    return is_on and 2 * sum(receiver == node for _, receiver in fault["cut"]) >= size

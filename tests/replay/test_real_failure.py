@@ -1,0 +1,108 @@
+"""Whether a failure of real servers is gone, and what its run keeps."""
+
+import json
+import shutil
+import sys
+
+import pytest
+
+from splitbrain.errors import UsageError
+from splitbrain.plugins import allowed_code
+from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
+from splitbrain.store.directory import RunDirectory
+from splitbrain.verdict import Verdict
+from tests.servers.test_runs import plan, splitbrain
+
+SERVER = """\
+import os, socketserver, sys
+from http.server import BaseHTTPRequestHandler
+
+print("started as", *sys.argv[2:])
+open("journal", "w").write("kept")
+data, lies = {}, not os.path.exists(os.path.dirname(__file__) + "/luck")
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        _, key, *value = self.path.split("/")
+        if value and not lies:
+            data[key] = value[0]
+        self.send_response_only(200)
+        self.end_headers()
+        self.wfile.write(b"ok" if value else data.get(key, "none").encode())
+
+socketserver.TCPServer.request_queue_size = 64
+socketserver.TCPServer((sys.argv[1], 8000), Handler).serve_forever()
+"""
+ADAPTER = """\
+nodes = 1
+port = 8000
+start = "PYTHON ${here}/server.py ${address} ${index} [${peers}]"
+[read]
+get = "http://${address}:${port}/${key}"
+value = '^(\\d+)$'
+absent = '^none$'
+[write]
+get = "http://${address}:${port}/${key}/${value}"
+ok = '^ok$'
+"""
+
+
+def test_a_rarer_failure_needs_more_passes():
+    assert [passes_needed(Rate(*rate)) for rate in ((5, 6), (1, 1), (3, 10))] == [8, 13, 21]
+
+
+def test_only_what_was_named_for_an_own_run_may_be_edited(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    files = named, claimed = tmp_path / "named.py", tmp_path / "claimed.py"
+    with allowed_code.guard(["run", f"{named}:Mine"]):
+        allowed_code.remember_own_run("own", files)
+
+    def replay(run, file):
+        file.write_text(f"# {file.name}, edited for {run}")
+        with allowed_code.guard(["replay", run]):
+            allowed_code.trust_own_run(run, files)
+            allowed_code.admit(file, file)
+
+    replay("own", named)
+    for run, file in (("foreign", named), ("own", claimed)):
+        with pytest.raises(UsageError, match="--allow"):
+            replay(run, file)
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
+    def made(*words, code):
+        ended = splitbrain(*words, "--json", folder=tmp_path)
+        assert ended.returncode == code, ended.stdout + ended.stderr
+        document = json.loads(ended.stdout)
+        return Verdict.from_json(document), RunDirectory(tmp_path / document["run"])
+
+    def answer(repetition):
+        """Let one real run stand for all repetitions."""
+        found = repeat_failure(failed, lambda: repetition, print)
+        return found.result, found.verdict.exit_code, tuple(found.now), tuple(found.before)
+
+    (tmp_path / "server.py").write_text(SERVER)
+    (tmp_path / "db.toml").write_text(
+        ADAPTER.replace("PYTHON", shutil.which("python3", path="/usr/bin") or sys.executable)
+    )
+    _, failed = made("run", "./db.toml", "--plan", plan(tmp_path, duration=1.0), code=1)
+    assert (failed.nodes / "n1/node.log").read_text().startswith("started as 0 []\n")
+    assert (failed.nodes / "n1/node.times").stat().st_size
+    assert (failed.nodes / "n1/data/journal").read_text() == "kept"
+    assert "still there: it showed in 1 of 1 runs" in made("replay", failed.path, code=1)[0].reason
+
+    (tmp_path / "luck").touch()
+    lucky = made("replay", failed.path, "--once", code=0)
+    assert not (lucky[1].nodes / "n1/data").exists()
+    assert answer(lucky) == ("unchanged", 2, (0, 11), (2, 3))
+
+    (tmp_path / "server.py").write_text(SERVER.replace(" and not lies", ""))
+    hurried, mended = made("replay", failed.path, "--time-limit", "0.1", code=2)
+    assert "It takes 11 passes" in hurried.reason
+    assert answer((Verdict.from_json(mended.read("verdict.json")), mended)) == ("gone", 0, (0, 11), (2, 3))
+
+    (tmp_path / "server.py").write_text(SERVER.replace('data.get(key, "none")', '"987654321"'))
+    assert "This is another failure" in made("replay", failed.path, code=1)[0].reason
