@@ -273,7 +273,8 @@ def _conclude(
         )
     from .reasons import unknown_reason
 
-    return replace(result, reason=unknown_reason(history, columns, outcomes, keyed=keyed))
+    cause = "not-decided" if columns.completed else ""
+    return replace(result, reason=unknown_reason(history, columns, outcomes, keyed=keyed), cause=cause)
 
 
 def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:

@@ -144,6 +144,8 @@ class Reader:
         for marks, budget in BUDGETS.items():
             if words[0] == marks[0] and set(marks) <= set(words):
                 words += budget
+        if self.is_real and words[0] == "replay" and not words[1].endswith(".json"):
+            words = (*words, "--once")
         printed = desk.type(*words, codes=self.codes(words))
         self.follow(desk, printed)
         for written in re.findall(r"^(?:report: )?(\S.*(?:report\.html|issue\.md))$", printed, re.MULTILINE):

@@ -17,7 +17,9 @@ def _decided(lines, **options):
         "operations": len(history),
         "seconds": 0.0,
         "method": result.method,
-        "checks": [{"checker": "linearizable", "valid": result.valid, "method": result.method}],
+        "checks": [
+            {"checker": "linearizable", "valid": result.valid, "method": result.method, "cause": result.cause}
+        ],
         "violations": [violation.to_json() for violation in result.violations],
     }
     return verdict, history, result.certificate

@@ -29,5 +29,9 @@ def render_graphml(verdict: Mapping[str, Any]) -> str | None:
         for source, target, edge in graph.edges(data=True):
             whole.add_edge(f"v{number}_{source}", f"v{number}_{target}", **edge)
     for number, violation in enumerate(verdict["violations"] if verdict.get("method") == "graph" else ()):
-        whole.update(nx.relabel_nodes(orders_graph(violation), f"orders{number}_{{}}".format))
+        orders, prefix = orders_graph(violation), f"orders{number}"
+        for node, fields in orders.nodes(data=True):
+            whole.add_node(f"{prefix}_{node}", **fields)
+        for source, target, edge in orders.edges(data=True):
+            whole.add_edge(f"{prefix}_{source}", f"{prefix}_{target}", **edge)
     return "\n".join([*nx.generate_graphml(whole), ""]) if whole else None
