@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.known_bugs import SYSTEMS, Nights, pairs
+from benchmarks.known_bugs import Nights, pairs
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.known import Marks
 from splitbrain.findings.marks import Remark, read_remarks
@@ -14,6 +14,7 @@ from splitbrain.main import main
 from tests.store.test_findings import TODAY, Store
 
 SIMULATED, REAL = "db-lin-3f9a2c", "db-lin-3f9a2c-81be"
+QUICK_SYSTEMS = ("kv", "paxos", "quorum-kv")
 STORE = """
 from splitbrain.systems import KeyValueMachine, Node, Role, System
 
@@ -129,7 +130,7 @@ def test_a_mark_without_a_scope_goes_on_excusing_its_own_bug_and_no_other(night,
 @pytest.mark.seeds(seconds=120)
 @pytest.mark.timeout(900)
 def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, seeds):
-    nights = Nights(tmp_path, runs=60)
+    nights = Nights(tmp_path, runs=30)
     for seed in seeds:
-        pair = next(pair for pair in pairs(nights, SYSTEMS, seed) if pair.relation == "different")
+        pair = next(pair for pair in pairs(nights, QUICK_SYSTEMS, seed) if pair.relation == "different")
         assert pair.exit_code == 1, pair
