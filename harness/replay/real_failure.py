@@ -91,7 +91,11 @@ def repeat_failure(
     """Repeat a failed run until there is an answer. No repetition begins after `seconds`."""
     recorded, before = recorded_violations(directory), rate_before(directory)
     needed, deadline = passes_needed(before), time.monotonic() + (seconds or math.inf)
-    say(f"The run is repeated until it fails, or has passed {needed} times. --once makes a single run.")
+    if seconds is None and stored_record(directory).spec.endpoints:
+        deadline = -math.inf  # others may use that system, so only its owner can ask for more faults
+        say("A running system gets one run. To repeat it until there is an answer, give a --time-limit.")
+    else:
+        say(f"The run is repeated until it fails, or has passed {needed} times. --once makes a single run.")
     passed = undecided = 0
     result: Result | None = None
     while result is None:

@@ -10,10 +10,13 @@ import pytest
 
 import splitbrain as api
 from splitbrain.api import execute_run
+from splitbrain.replay.real_failure import repeat_failure
 from splitbrain.runner.prepare import prepare
 from splitbrain.running.endpoints import secrets_forgotten
 from splitbrain.spec.keywords import run_options
+from splitbrain.store.directory import RunDirectory
 from splitbrain.testing import deploy
+from splitbrain.verdict import Verdict
 from tests.servers.own_servers import PASSWORD, dead_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -194,6 +197,9 @@ def test_it_is_checked_without_that_and_replayed_with_it(splitbrain, store):
     assert splitbrain("check", run).code == 1
     assert splitbrain("report", run).code == 0
     assert splitbrain("replay", run, "--allow", store.url).code == 1
+    failed = RunDirectory(Path(run))
+    unasked = repeat_failure(failed, lambda: (Verdict(valid=True, reason=""), failed), print)
+    assert (unasked.result, unasked.now.runs) == ("undecided", 1)
     assert not splitbrain.files_with(PASSWORD)
 
 
