@@ -78,7 +78,7 @@ REPLAY_FILE_OPTIONS = ("bugs", "fixed", "system", "revision", "narrative", "svg"
 )
 @click.option("--kind", metavar="K", help="The kind of violation to search for [default: RUN's first].")
 @time_option("Seconds to search or repeat [default: 25 for FILE, 60 with --search].")
-@click.option("--once", is_flag=True, help="Repeat a failed real run once, and give that run's own verdict.")
+@click.option("--once", is_flag=True, help="Make one real run, and give that run's own verdict.")
 @click.option("--output", type=PATH, help="Record the failing run in this replay file.")
 @names_option("--bug", "bugs", "Replay with this deliberately planted bug switched on too.")
 @names_option("--without-bug", "fixed", "Replay with this deliberately planted bug switched off.")
@@ -100,10 +100,9 @@ def replay(run: Path, store: Path, *, json_output: bool, **options: Any) -> int:
     passes, runs near it are searched. Exit 1: the failure was reproduced. 0: it is gone, in runs that reached
     the recorded scenario. 2: the scenario was not reached.
 
-    A simulated run is repeated exactly too, in a new run directory. On real processes the fault plan is
-    repeated, not the schedule: the same faults hit at the same times, but messages may interleave
-    differently. So a failed run is repeated until it fails again (exit 1), or has passed often enough for the
-    rate at which it failed (exit 0). If the code has not changed, the failure is never called gone (exit 2).
+    A simulated run is repeated exactly too, in a new run directory. A real run repeats its faults but not its
+    timing. So a failed run is repeated until it fails again (exit 1), or has passed often enough for the rate
+    at which it failed (exit 0). If the code has not changed, the failure is never called gone (exit 2).
 
     With --on sim --search, a failing run on real processes seeds a search for the same kind of violation
     in simulation; what is found is shrunk and written as a replay file.
