@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
 TRAILING_SHARE = 0.1
 """The share of `snapshot_after` that a leader keeps in memory of the entries which its snapshot covers."""
+MAX_TRAILING_ENTRIES = 100_000
+"""A follower that falls further behind while it catches up starts over with a newer snapshot."""
 
 
 class Compaction(Quorums):
@@ -51,21 +53,28 @@ class Compaction(Quorums):
 
         Otherwise a leader that compacts faster than it sends would send snapshots for ever.
         """
-        led = self.leadership
-        if led is None or self.is_compaction_overdue():
-            return True
+        return self.is_compaction_overdue() or not self._catching_up()
+
+    def _catching_up(self) -> list[Progress]:
+        """Return the followers that answer, and have not caught up since they were sent a snapshot."""
+        followers = self.leadership.followers.values() if self.leadership else ()
         since = self.clock.steady - self.limits.election_maximum
-        return not any(
-            progress.catching_up and progress.heard >= since for progress in led.followers.values()
-        )
+        return [progress for progress in followers if progress.catching_up and progress.heard >= since]
 
     def is_compaction_overdue(self) -> bool:
         """Wait for no follower once the log has twice its usual length: a distant one is always behind."""
         return self.applied_since_snapshot() >= 2 * self.limits.snapshot_after + log_length.LEAST_STEP
 
     def trailing_entries(self) -> int:
-        """Keep some entries as leader, so that a follower that is a little behind needs no snapshot (7)."""
-        return int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
+        """Keep some entries as leader, so that a follower that is a little behind needs no snapshot (7).
+
+        One that is catching up will need all entries after its snapshot. They stay only in memory.
+        """
+        usual = int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
+        needed = (
+            self.applied_index - max(progress.sending, progress.match) for progress in self._catching_up()
+        )
+        return max([usual, *(count for count in needed if count <= MAX_TRAILING_ENTRIES)])
 
     def take_snapshot(self) -> None:
         """Replace the applied prefix of the log by a snapshot (7).
@@ -99,8 +108,13 @@ class Compaction(Quorums):
         return progress.next <= self.log.base_index
 
     def send_chunk(self, led: Leadership, peer: str, progress: Progress) -> None:
-        """Send the next chunk of the newest snapshot (7, figure 13)."""
-        snapshot = self.snapshot
+        """Send the next chunk of a snapshot (7, figure 13).
+
+        A transfer stays with its snapshot as long as the log has the entries that follow it.
+        """
+        if progress.snapshot is None or progress.snapshot.index < self.log.base_index:
+            progress.snapshot = self.snapshot
+        snapshot = progress.snapshot
         assert snapshot is not None
         if progress.sending != snapshot.index:
             progress.sending, progress.offset, progress.catching_up = snapshot.index, 0, True
@@ -123,7 +137,7 @@ class Compaction(Quorums):
         )
 
     def snapshot_text(self, snapshot: Snapshot) -> str:
-        """Return the text of the newest snapshot, made once for all chunks and followers."""
+        """Return the text of a snapshot, made once for all chunks and followers."""
         if self.encoded is None or self.encoded.last_index != snapshot.index:
             self.encoded = EncodedSnapshot(snapshot.index, snapshot.text())
         return self.encoded.text

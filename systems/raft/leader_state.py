@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from ..contract import Json
     from ..node import Request
+    from .snapshots import Snapshot
 
 
 NEVER = -(1 << 62)
@@ -42,6 +43,8 @@ class Progress:
     flight_time: int = 0
     round: int = 0
     confirmed: int = NEVER
+    snapshot: Snapshot | None = None
+    """The snapshot that it was last sent."""
     sending: int = 0
     offset: int = 0
     catching_up: bool = False
