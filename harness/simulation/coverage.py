@@ -21,7 +21,7 @@ from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.external import WHOLE_PROGRAM, External
 from splitbrain.systems.library import Library
 from splitbrain.systems.lockstep import Lockstep
-from splitbrain.systems.node import Node
+from splitbrain.systems.node import Node, compacts_its_log
 from splitbrain.systems.service import Service
 
 from ..backends.capabilities import can
@@ -166,6 +166,9 @@ class Meter:
         rules = rules_of(node)
         self._rules |= dict.fromkeys(rules.values())
         counted = {name: self._counted(shown, getattr(node, name)) for name, shown in rules.items()}
+        if issubclass(node, Node) and compacts_its_log(node):
+            # A subclass with record handlers of its own would otherwise keep its whole log.
+            counted["compact_state"] = node.compact_state
         return type(node.__name__, (node,), counted)
 
     def said(self, line: Mapping[str, Any]) -> None:

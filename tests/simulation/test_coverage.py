@@ -11,11 +11,21 @@ from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import reached
-from splitbrain.simulation.coverage import NO_FAULT, Coverage, Under, measure, merge, milestones_of, rules_of
+from splitbrain.simulation.coverage import (
+    NO_FAULT,
+    Coverage,
+    Meter,
+    Under,
+    measure,
+    merge,
+    milestones_of,
+    rules_of,
+)
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.kv.bugs import AckBeforeSync
 from splitbrain.systems.kv.node import KvNode
+from splitbrain.systems.node import compacts_its_log
 from splitbrain.systems.raft.node import RaftNode
 from tests.simulation.failing_cases import spec
 
@@ -118,3 +128,7 @@ def test_a_milestone_that_the_initial_state_satisfies_is_not_reached():
     assert any(patterns["new backup with everything"].matches(each.kind, each.fields) for each in notes)
     assert "new backup with everything" in coverage.unreached
     assert "new backup with everything" not in reached(outcome, patterns)
+
+
+def test_a_node_that_is_measured_still_compacts_its_log():
+    assert compacts_its_log(Meter({"server": KvNode}, "kv").classes["server"])
