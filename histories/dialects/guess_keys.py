@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .guess import Guess, GuessedCall
 
 MIN_AGREEMENT = 0.9
-"""A field without a telling name is offered as a key if this share of the reads agrees with that."""
+"""A field without a telling name is offered first as a key if this share of the reads agrees with that."""
 SUFFIXES = frozenset({"id", "name", "no", "num", "number", "idx", "index"})
 """With such a last part, a name like `table_id` means the same as without."""
 VERSIONS = frozenset({"version", "revision", "rev", "etag", "generation", "epoch", "lsn"})
@@ -49,8 +49,7 @@ def guess_key(guess: Guess) -> None:
                 guess.questions.append(_whether_it_is_no_key(guess, path, keys))
         elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
             is_likely = sum(agrees) >= MIN_AGREEMENT * len(agrees) or agrees.count(False) <= 1
-            if is_likely or KEY_SPACE.fits(path) or LIKE_KEY.fits(path):
-                guess.questions.append(_whether_it_is_a_key(guess, path, keys))
+            guess.questions.append(_whether_it_is_a_key(guess, path, keys, is_unlikely=not is_likely))
 
 
 def _is_named_like_key(guess: Guess, path: str) -> bool:
@@ -87,11 +86,15 @@ def _changes_with_every_write(guess: Guess, path: str, writes: Sequence[GuessedC
     return len({tuple(words[call.request] for words in columns) for call in writes}) == len(writes)
 
 
-def _whether_it_is_a_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
+def _whether_it_is_a_key(
+    guess: Guess, path: str, others: Sequence[str], *, is_unlikely: bool = False
+) -> Question:
     name = guess.table.short_name(path)
     option = "+".join([*map(guess.table.short_name, others), name])
     words = f"{name} is {'part of ' * bool(others)}the key"
-    alternative = Alternative(words, Choice(fields=(("key", option),)), only_excuses=True)
+    alternative = Alternative(
+        words, Choice(fields=(("key", option),)), only_excuses=True, is_unlikely=is_unlikely
+    )
     return Question(path, Choice(ignored=(name,)), (alternative,))
 
 

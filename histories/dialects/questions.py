@@ -1,13 +1,13 @@
 """The options that are offered for a field that is not understood.
 
 An option is offered only if the field has the shape for it. If none is left, the user can still ignore the
-field, or convert the log.
+field, or convert the log. Whether its values agree with the writes only orders the offers.
 """
 
 from __future__ import annotations
 
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
 from .guess_flags import NO, YES
@@ -15,7 +15,7 @@ from .guess_outcomes import MAX_STATUSES
 from .guess_results import written_values
 from .guess_times import NUMBER, intervals, overlaps
 from .reading import ANY, Alternative, Choice, Question
-from .records import tokens
+from .records import are_flags, tokens
 from .rivals import as_role
 from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
 
@@ -45,12 +45,12 @@ def offers(
     `calls` are those whose outcome it could change, and `successes` its words in reads that found a value.
     """
     name, words = guess.table.short_name(path), set(guess.table.words(path))
-    found = list(_meanings_of_answer(guess, path, functions))
+    totals = list(_as_total(guess, path, functions))
+    found = [*totals, *_as_stored_value(guess, path, functions)]
     is_flag = words <= {"", *NO, *YES}
-    may_be_outcome = is_flag or not (found or _may_be_client(guess, path) or _is_identifier(guess, path))
-    if may_be_outcome:
-        found += _meanings_of_words(guess, path, calls, successes)
-    found += [
+    may_be_outcome = is_flag or not (totals or _may_be_client(guess, path) or _is_identifier(guess, path))
+    others = list(_meanings_of_words(guess, path, calls, successes)) if may_be_outcome else []
+    others += [
         Alternative(f"{name} is the {noun}", Choice(fields=((role, name),)))
         for role, noun, fits in (
             ("process", "client", _may_be_client),
@@ -59,9 +59,9 @@ def offers(
         if fits(guess, path)
     ]
     is_like_status = not is_flag and len(words) <= MAX_STATUSES and len(successes - {""}) <= 1
-    if not found and may_be_outcome and is_like_status and _repeats(guess, path):
-        return [Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))]
-    return found
+    if not others and may_be_outcome and is_like_status and _repeats(guess, path):
+        others = [Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))]
+    return found + others
 
 
 def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
@@ -72,20 +72,51 @@ def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
     )
 
 
-def _meanings_of_answer(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-    """Yield the roles that would check what functions answer in a field, as far as its values fit them."""
+def _as_total(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
+    """Yield the roles that would check the numbers that additions answer with."""
     name = guess.table.short_name(path)
     for function in functions:
-        kind, subject = vocabulary.kind_of(function), vocabulary.with_article(function)
-        answers = [each for each in guess.answered(path, guess.calls[function]) if each is not None]
-        previous = Choice(fields=(("previous", name),))
-        if kind == "add" and answers and all(type(each) is int for each in answers):
-            yield Alternative(f"{name} is the total after {subject}", Choice(fields=(("total", name),)))
-            yield Alternative(f"{name} is the total before {subject}", previous)
-        elif kind == "read" and not tokens(answers).isdisjoint(written_values(guess)):
-            yield as_role(guess, path, "result", function)
-        elif kind in ("write", "delete", "cas") and not tokens(answers).isdisjoint(written_values(guess)):
-            yield Alternative(f"{name} is the value that {subject} found", previous)
+        types = {type(answer) for answer in guess.answered(path, guess.calls[function]) if answer is not None}
+        if vocabulary.kind_of(function) == "add" and types == {int}:
+            for when, role in (("after", "total"), ("before", "previous")):
+                words = f"{name} is the total {when} {vocabulary.with_article(function)}"
+                yield Alternative(words, Choice(fields=((role, name),)))
+
+
+def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
+    """Yield the roles that would check a field of answers as the value that a function found."""
+    if _is_named_like_no_value(path) or not guess.of_answers([path]):
+        return
+    name, written = guess.table.short_name(path), written_values(guess)
+    for function in functions:
+        kind, calls = vocabulary.kind_of(function), guess.calls[function]
+        answers = guess.answered(path, calls)
+        is_echo = guess.has_events and not any(
+            answer is not None and answer != asked
+            for answer, asked in zip(answers, guess.asked(path, calls), strict=True)
+        )
+        if is_echo or _shapes(tokens(answers)).isdisjoint(_shapes(written)):
+            continue
+        is_unlikely = tokens(answers).isdisjoint(written)
+        if kind == "read":
+            yield as_role(guess, path, "result", function)._replace(is_unlikely=is_unlikely)
+        elif kind in ("write", "delete", "cas"):
+            words = f"{name} is the value that {vocabulary.with_article(function)} found"
+            yield Alternative(words, Choice(fields=(("previous", name),)), is_unlikely=is_unlikely)
+
+
+def _is_named_like_no_value(path: str) -> bool:
+    is_revision = any(hint.fits(path) for hint in (vocabulary.REVISION, vocabulary.VERSION))
+    is_other = is_revision or is_named_like_outcome(path) or vocabulary.is_serial_number(path)
+    return is_other and not vocabulary.RESULT.exactly(path)
+
+
+def _shapes(values: Iterable[Any]) -> set[str]:
+    """Return which of integers, words of an outcome and other values there are among some `tokens`."""
+    return {
+        "integer" if word.lstrip("-").isdigit() else "outcome" if vocabulary.is_status(word) else "other"
+        for word in map(str, values)
+    }
 
 
 def _repeats(guess: Guess, path: str) -> bool:
@@ -202,10 +233,21 @@ def ask_for_wrapped_result(guess: Guess, function: str, calls: Sequence[GuessedC
         written = tokens(
             each for call in writes if type(each := guess.value_of("argument", call)) in (str, int)
         )
+        inner = (part for part in guess.table.paths if part.startswith(f"{path}."))
+        found = {
+            part: tokens(guess.answered(part, calls))
+            for part in inner
+            if not guess.table.holds_only_objects(part)
+        }
         parts = [
-            Alternative(f"{part} is what a read returned", Choice(fields=(("result", part),)))
-            for part in guess.table.paths
-            if part.startswith(f"{path}.") and not written.isdisjoint(tokens(guess.answered(part, calls)))
+            Alternative(
+                f"{part} is what a read returned",
+                Choice(fields=(("result", part),)),
+                is_unlikely=written.isdisjoint(values),
+            )
+            for part, values in found.items()
+            if written and not are_flags(guess.answered(part, calls))
+            if not values or _shapes(values) & _shapes(written)
         ]
         if parts:
             whole = Choice(fields=(("result", path),))

@@ -142,6 +142,8 @@ class Alternative(NamedTuple):
     choice: Choice
     only_excuses: bool = False
     """Whether the data fit it too loosely to put a valid history in doubt."""
+    is_unlikely: bool = False
+    """Whether reads and writes disagree under it. It is offered last, since the store may be broken."""
 
 
 class Question(NamedTuple):

@@ -12,6 +12,7 @@ from random import Random
 import pytest
 
 import splitbrain
+from tests.histories.test_stated_fields import whole
 
 FAILURE_RATES = {"once": 0, "often": 0.4, "always": 1}
 RESULTS = ("result", "got", "actual", "observed", "output", "read_value", "fetched", "zubo")
@@ -123,3 +124,32 @@ def test_no_pair_is_decided_under_two_readings(tmp_path):
 @pytest.mark.seeds(seconds=40, least=300)
 def test_nor_is_a_new_pair(seeds, tmp_path):
     check_pairs(seeds, tmp_path)
+
+
+def with_unnamed_key(number, found):
+    """A broken store returns the value of the other key."""
+    read = 100 + number - (found != 100 + number)
+    return {"zubo": "pq"[number % 2]}, {"zubo": "pq"[number % 2], "value": read}
+
+
+@pytest.mark.parametrize(
+    ("fields", "offer"),
+    [
+        (with_unnamed_key, "--map key=key+zubo"),
+        (lambda number, found: ({"zubo": found - 1}, {"value": 100 + number}), "--map previous=zubo"),
+        (lambda number, found: ({}, {"result": 100 + number, "zubo": found - 1}), "--map result=zubo"),
+        (lambda _number, found: ({}, {"result": {"zubo": found, "kefa": 7}}), "--map result=result.zubo"),
+    ],
+    ids=["key", "previous", "result", "wrapped"],
+)
+def test_a_broken_log_gets_the_offers_of_a_healthy_one(fields, offer):
+    def offers(error):
+        operations = []
+        for number in range(8):
+            of_put, of_get = fields(number, 100 + number + error)
+            operations += [{"op": "put", "value": 100 + number, **of_put}, {"op": "get", **of_get}]
+        questions = splitbrain.load_history(whole(*operations)).log.questions
+        return {answer.choice.flags for question in questions for answer in question.alternatives}
+
+    assert offer in offers(error=0)
+    assert offers(error=500) == offers(error=0)
