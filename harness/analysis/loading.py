@@ -26,6 +26,9 @@ HistorySource: TypeAlias = "str | os.PathLike[str] | History | Iterable[Mapping[
 
 REGISTER_FUNCTIONS = frozenset({"read", "write", "cas", "get", "put", "append", "delete"})
 """Functions of one data type: if one of them has a key, all have."""
+ALWAYS_READ = ("process", "type", "f", "key", "value", "applied")
+"""The fields of a native history that can't be ignored."""
+FIXED_FIELDS = "its format says what its fields mean"
 
 
 def load_history(source: HistorySource, **options: Unpack[CheckKeywords]) -> History:
@@ -125,6 +128,24 @@ def read_source(source: HistorySource, options: CheckOptions) -> History:
         data_types=data_types,
         max_memory_mb=options.max_memory,
     )
+
+
+def refuse_unused_options(history: History, options: CheckOptions) -> None:
+    """Raise `UsageError` if an option that names fields or words has had no effect on a history.
+
+    `load` does not call this, since a certificate of an earlier release may record such an option.
+    """
+    names, unused = names_in(options), list[tuple[str, str]]()
+    if history.log is not None:
+        unused = [(choice.flags, reason) for choice, reason in history.log.unused_options()]
+    elif history:
+        given = {"--map": names.fields, "--rename": names.words, "--reading": names.reading}
+        unused = [(flag, FIXED_FIELDS) for flag, stated in given.items() if stated]
+        if not any(isinstance(note, OuterFields) for note in history.notes):
+            unused += [(f"--ignore {name}", FIXED_FIELDS) for name in names.ignored if name in ALWAYS_READ]
+    if unused:
+        flags, reason = unused[0]
+        raise UsageError(f"{flags} has no effect on {history.source}: {reason}. Correct it, or leave it out.")
 
 
 def names_in(options: CheckOptions) -> Names:

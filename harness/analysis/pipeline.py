@@ -21,7 +21,7 @@ from ..verdict import Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
 from .interpretations.engine import reconsider
-from .loading import HistorySource, interpreted, path_of, read_source, with_remembered
+from .loading import HistorySource, interpreted, path_of, read_source, refuse_unused_options, with_remembered
 from .observations import require_observations, unjudged_results
 from .options import READING, CheckKeywords, CheckOptions, parse_initial
 from .options import remember as remember_options
@@ -128,6 +128,7 @@ def check_source(
             return _check_run(path, options)
         options = with_remembered(source, options)
         as_read = read_source(source, options)
+        refuse_unused_options(as_read, options)
         history = interpreted(as_read, options)
     except MemoryLimitError as error:
         return failed(f"{error}. The history was not decided.", UNKNOWN, str(path))

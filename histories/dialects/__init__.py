@@ -20,6 +20,7 @@ disagreement is the very bug that we look for. It may only order the offers, or 
     skipped.py         5. the same for the records that were taken for no operations
     questions.py       the options that are offered for an unexplained field
     stated.py          what the user has stated, and the log lacks
+    unused_options.py  what the user has stated, and can have no effect
     translation.py     records and a reading -> native entries; ends.py decides which calls never ended
     replaced.py        writes that answer with the value that they replaced, or with a total
     log.py             all of these in order: `Log`

@@ -79,7 +79,7 @@ class Guess:
             mapped_role: self._resolved(mapped_role, theirs) for mapped_role, theirs in names.fields.items()
         }
         """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
-        self._of_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
+        self.mapped_in_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
         # Those with a role come last, so that one field can be both the value and the result.
         for mapped_role, paths in sorted(self.mapped.items(), key=lambda item: item[0] in ROLES_OF_OPTIONS):
             if (role := ROLES_OF_OPTIONS.get(mapped_role)) and role != "outcome":
@@ -98,7 +98,7 @@ class Guess:
             kind = vocabulary.kind_of(function)
             stated = [
                 (path, role)
-                for role, paths in self._of_writes.items()
+                for role, paths in self.mapped_in_writes.items()
                 if kind in OF_WRITES[role]
                 for path in paths
             ]

@@ -20,6 +20,7 @@ from .rivals import ask_about_rivals
 from .skipped import ask_about_skipped
 from .stated import account_for_stated
 from .translation import Translation
+from .unused_options import unused_options
 from .vocabulary import kind_of
 
 if TYPE_CHECKING:
@@ -61,7 +62,7 @@ class Log:
         self.functions, self.is_native = list(guess.calls), guess.is_native
         self.records_by_process: dict[int, list[list[int]]] = {}
         """That of `Translation`, once the history is made."""
-        if names.reading is not None or names.words:
+        if names or names.ignored:
             account_for_stated(guess)
 
     def _still_open(self, questions: Iterable[Question]) -> list[Question]:
@@ -69,7 +70,7 @@ class Log:
         found = []
         for question in questions:
             answers: dict[Choice, Alternative] = {}
-            for each in question.alternatives:
+            for each in sorted(question.alternatives, key=lambda offer: offer.is_unlikely):
                 if not self.names.settles(each.choice):
                     answers.setdefault(each.choice, each)
             is_ignored = question.assumed.ignored and ANY in self.names.ignored
@@ -93,6 +94,10 @@ class Log:
     def questions_about_results(self, dropped: Collection[str]) -> list[Question]:
         """Return the questions about the unchecked results of some functions, named as models name them."""
         return [] if self.is_native else self._still_open(ask_about_results(self._guess, dropped))
+
+    def unused_options(self) -> list[tuple[Choice, str]]:
+        """Return the pairs of `--map` and `--rename` that can have no effect, each with the reason."""
+        return list(unused_options(self._guess))
 
     def has_dates(self, path: str) -> bool:
         return any(isinstance(each, str | dict) and each for each in self.table.column(path))
@@ -120,7 +125,7 @@ class Log:
         builder = HistoryBuilder(self.source)
         for line, entry in translation.entries():
             builder.add(line, entry)
-        history = translation.times.in_order(builder.finish(self._keyed, self._notes, self._data_types))
+        history = translation.times.filled_in(builder.finish(self._keyed, self._notes, self._data_types))
         self.records_by_process = translation.records_by_process
         has_lines = (
             len({record.source for record in self.table.records}) == 1

@@ -14,12 +14,12 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import HistoryError
 from ..keys import identity, whole
-from ..readers.times import Times, is_infinite
+from ..readers.moments import Moments
+from ..readers.times import read_stamp
 from . import vocabulary
 
 if TYPE_CHECKING:
@@ -144,7 +144,7 @@ class Table:
         self._few_words: dict[str, Counter[str]] = {}
         self._objects: dict[str, bool] = {}
         self._stamps: dict[str, list[Any]] = {}
-        self._times = Times()
+        self._moments = Moments()
 
     def column(self, path: str) -> list[Any]:
         """Return the value of a field in each record; None where it is missing."""
@@ -190,10 +190,9 @@ class Table:
 
     def _stamp(self, raw_time: Any) -> Any:
         try:
-            stamp = self._times.read(raw_time)
+            return read_stamp(raw_time, self._moments)
         except ValueError as error:
-            return inf if is_infinite(raw_time) else error
-        return stamp if type(stamp) in (int, float) else None
+            return error
 
     def is_opened(self, path: str) -> bool:
         """Return whether other fields lie inside this one."""

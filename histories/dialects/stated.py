@@ -6,23 +6,34 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from ..errors import HistoryError
+from .guess import OPTIONAL
 from .reading import ANY
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from .guess import Guess
 
+MIN_SIMILARITY = 0.75
+"""That of two names of four letters that differ in one."""
+
 
 def account_for_stated(guess: Guess) -> None:
-    """Add a remark for the reading, and one for `--rename`, if either names something that the log lacks.
+    """Add a remark for each option that names something that the log lacks.
 
     Raises:
         HistoryError: a field has a role for a function that the log lacks, and none for one that it has.
     """
     _refuse_misspelt_roles(guess)
     lacking = [*_lacking_fields(guess), *_lacking_functions(guess), *_lacking_outcomes(guess)]
-    for source, names in (("the reading", lacking), ("--rename", list(_misspelt_renamings(guess)))):
+    renamed_fields = [name for spelling in guess.names.words for name in spelling.split(":")[:-1]]
+    by_source = {
+        "the reading": lacking,
+        "--map": _misspelt_fields(guess, [guess.names.fields.get(role, "") for role in OPTIONAL]),
+        "--rename": [*_misspelt_renamings(guess), *_misspelt_fields(guess, renamed_fields)],
+        "--ignore": _misspelt_fields(guess, [name.rpartition(":")[2] for name in guess.names.ignored]),
+    }
+    for source, names in by_source.items():
         if names:
             guess.remarks.append(f"{source} names {', '.join(dict.fromkeys(names))}, which the log lacks")
 
@@ -65,6 +76,13 @@ def _lacking_outcomes(guess: Guess) -> Iterator[str]:
             strangers = [each for each in meanings if each != ANY and each not in guess.calls]
             if strangers and not meanings.keys() >= set(guess.functions_with(path, word)):
                 yield from strangers
+
+
+def _misspelt_fields(guess: Guess, names: Sequence[str]) -> list[str]:
+    """Return the names that no field or function has, if a field that is not among them has a similar one."""
+    others = set(map(guess.table.short_name, guess.table.paths)).difference(names)
+    lacking = (name for name in names if not guess.table.called(name) and name not in guess.calls)
+    return [name for name in lacking if get_close_matches(name, others, cutoff=MIN_SIMILARITY)]
 
 
 def _misspelt_renamings(guess: Guess) -> Iterator[str]:

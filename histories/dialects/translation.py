@@ -16,7 +16,7 @@ from ..readers.clients import Clients
 from ..readers.rows import Row
 from ..readers.source import Entry
 from ..readers.spellings import settle_spellings
-from ..readers.times import UNITS, Times
+from ..readers.times import UNITS, StampTable
 from ..unread import Field, Translated
 from . import vocabulary
 from .ends import Ends
@@ -97,7 +97,7 @@ class Translation:
         self._assumed: Counter[str] = Counter()
         """The operations that were taken for timeouts, by the reason."""
         self.is_whole = not reading.fields("event")
-        self.clients, self.times = Clients(), Times()
+        self.clients, self.times = Clients(), StampTable()
         self.remarks: list[str] = []
         self.by_line = False
         self.records_by_process: dict[int, list[list[int]]] = {}
@@ -258,16 +258,16 @@ class Translation:
                     given_up = {
                         "process": row.fields["process"],
                         "type": "info",
-                        "time": self.times.place(stamp),
+                        "time": self.times.placeholder(stamp),
                     }
                     yield Entry(row.line, given_up)
                 running.add(row.fields["process"])
-                yield self._invocation(row, self.times.place(stamp))
+                yield self._invocation(row, self.times.placeholder(stamp))
             else:
                 if row.fields["process"] in running:
                     self.records_by_process[row.fields["process"]][-1].append(row.number)
                 running.discard(row.fields["process"])
-                yield self._completion(row, self.times.place(stamp))
+                yield self._completion(row, self.times.placeholder(stamp))
 
     def _operations(self, rows: list[Row]) -> Iterator[Entry]:
         """Yield the entries of each row, with each client's rows in the order of time."""
@@ -275,8 +275,8 @@ class Translation:
         size = self._sizes["start" if self._reading.fields("start") else "end"]
         end_size = self._sizes["end"] if self._reading.fields("end") else size
         for row, start, end, doubt in ends.in_order(end_size / size):
-            yield self._invocation(row, self.times.place(_scaled(start, size)))
-            time = LAST if end is None else self.times.place(_scaled(end, end_size))
+            yield self._invocation(row, self.times.placeholder(_scaled(start, size)))
+            time = LAST if end is None else self.times.placeholder(_scaled(end, end_size))
             yield self._completion(row, time, doubt)
         self.remarks += ends.remarks()
 

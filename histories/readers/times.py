@@ -1,17 +1,23 @@
-"""Converts the time stamps of one history, in any unit, to integers in the same order."""
+"""Converts the time stamps of one history, in any unit, to integers in the same order.
+
+A `History` keeps its times as 64-bit integers, but a log may have dates, or fractions such as 0.25.
+`read_stamp` turns one such value into a number. The factor that makes all of them whole is known only after
+the last one, so a history is built with placeholders, which `StampTable` replaces at the end.
+"""
 
 from __future__ import annotations
 
 from array import array
 from dataclasses import replace
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from ..history import LAST, NO_TIME, History
-from .moments import Moments
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
+
+    from .moments import Moments
 
 
 UNITS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
@@ -20,81 +26,105 @@ SINCE_1970 = (10**9, 4 * 10**9)
 """The seconds of the years 2001 to 2096."""
 MAX_TIMESTAMP = 1e100
 """Far beyond any clock, and small enough to compute with."""
+FLOAT_DIGITS = 17
+MAX_DECIMALS = 9
+"""With so many, seconds become nanoseconds."""
 
 
-class Times:
-    """Reads stamps, and remembers them until their common scale is known."""
+def read_stamp(value: Any, moments: Moments) -> float | None:
+    """Return the number for a time as a log has it: infinity for "never", and None if it is left empty.
+
+    Raises:
+        ValueError: the value is a text or an object that is no time.
+    """
+    if _means_never(value):
+        return inf
+    try:
+        stamp = moments.read(value)
+    except OverflowError:
+        stamp = inf
+    if type(stamp) not in (int, float):
+        return None
+    if not abs(stamp) < MAX_TIMESTAMP:  # NaN fails this too
+        raise ValueError("which is too large for a time")
+    return cast("float", stamp)
+
+
+def _means_never(value: Any) -> bool:
+    if isinstance(value, str):
+        return value.lower().lstrip("+") in ("inf", "infinity", "never")
+    return type(value) in (int, float) and value >= MAX_TIMESTAMP
+
+
+class StampTable:
+    """Holds the time stamps of a history while it is built."""
 
     def __init__(self) -> None:
-        self._moments = Moments()
         self._stamps: list[float] = []
 
-    def read(self, told: Any) -> Any:
-        """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
-        try:
-            stamp = self._moments.read(told)
-        except OverflowError:
-            stamp = inf
-        if type(stamp) in (int, float) and not abs(stamp) < MAX_TIMESTAMP:
-            raise ValueError("which is too large for a time")
-        return stamp
-
-    def place(self, time: Any) -> int | None:
-        """Store a stamp and return its index, which `in_order` later replaces."""
-        if type(time) not in (int, float):
+    def placeholder(self, stamp: float | None) -> int | None:
+        """Store a stamp, and return the index that stands for it in an entry."""
+        if stamp is None:
             return None
-        self._stamps.append(time)
+        self._stamps.append(stamp)
         return len(self._stamps) - 1
 
-    def in_order(self, history: History) -> History:
-        """Return the history with its stamps as whole numbers that keep their order, not their unit."""
+    def filled_in(self, history: History) -> History:
+        """Return a history with the time of each placeholder."""
         if not self._stamps:
             return history
-        largest = max(map(abs, self._stamps))
-        numbers = self._stamps
-        if largest >= LAST or any(type(each) is float for each in numbers):
-            # Up to nine decimals are kept, within the 17 digits that a float has.
-            scale = 10.0 ** min(9, 17 - len(str(int(largest))))
-            numbers = [round(each * scale) for each in numbers]
-            if len(set(numbers)) < len(different := set(self._stamps)):  # rounding must make no two equal
-                ranks = {stamp: rank for rank, stamp in enumerate(sorted(different))}
-                numbers = [ranks[each] for each in self._stamps]
+        times = _as_integers(self._stamps)
 
-        def column(places: Iterable[int]) -> array[int]:
-            return array("q", (each if each in (LAST, NO_TIME) else int(numbers[each]) for each in places))
+        def column(placeholders: Iterable[int]) -> array[int]:
+            return array("q", (index if index in (LAST, NO_TIME) else times[index] for index in placeholders))
 
         return replace(history, time=column(history.time), end_time=column(history.end_time))
 
 
-def is_infinite(told: Any) -> bool:
-    """Return whether an unparsable stamp means "never"."""
-    if isinstance(told, str):
-        return told.lower().lstrip("+") in ("inf", "infinity", "never")
-    return type(told) in (int, float) and told >= MAX_TIMESTAMP
+def _as_integers(stamps: Sequence[float]) -> list[int]:
+    """Return integers of 64 bits that compare as the stamps do. Their unit may be another one.
+
+    Integers that fit stay as they are. Other stamps are multiplied by one power of ten, and rounded. If that
+    would make two different stamps equal, each is replaced by its rank instead.
+    """
+    largest = max(map(abs, stamps))
+    if largest < LAST and all(type(stamp) is int for stamp in stamps):
+        return list(map(int, stamps))
+    whole_digits = len(str(int(largest)))
+    factor = 10.0 ** min(MAX_DECIMALS, FLOAT_DIGITS - whole_digits)
+    rounded, distinct = [round(stamp * factor) for stamp in stamps], set(stamps)
+    if len(set(rounded)) == len(distinct):
+        return rounded
+    ranks = {stamp: rank for rank, stamp in enumerate(sorted(distinct))}
+    return [ranks[stamp] for stamp in stamps]
 
 
 def unit_since_1970(first: float, later: float) -> str | None:
-    """Return the unit in which two stamps of one test are dates of this century.
+    """Return the unit in which two stamps of one test are dates of this century, if there is one.
 
-    Nanoseconds since the test or the machine began can be as large, but then they lie further apart.
+    1,700,000,000 is a date in seconds, but may also be 1.7 s in nanoseconds since the test began. Stamps of
+    the second kind grow by a billion or by a thousandth of their size during a test, and dates don't.
     """
-    least, most = SINCE_1970
-    for unit, size in UNITS.items():
-        is_date = least <= first * size / UNITS["s"] < most
-        if is_date and (unit == "ns" or later - first < min(UNITS["s"], first / 1000)):
+    earliest, latest = SINCE_1970
+    are_close = later - first < min(UNITS["s"], first / 1000)
+    for unit, nanoseconds in UNITS.items():
+        seconds = first * nanoseconds / UNITS["s"]
+        if earliest <= seconds < latest and (unit == "ns" or are_close):
             return unit
     return None
 
 
 def in_nanoseconds(history: History) -> History:
     """Return a native history in nanoseconds, if its stamps are seconds, ms or us since 1970."""
-    stamps = [each for each in history.time if each != NO_TIME]
-    size = UNITS[(unit_since_1970(min(stamps), max(stamps)) if stamps else None) or "ns"]
-    if size == 1:
+    stamps = [stamp for stamp in history.time if stamp != NO_TIME]
+    unit = unit_since_1970(min(stamps), max(stamps)) if stamps else None
+    if unit is None or unit == "ns":
         return history
+    factor = UNITS[unit]
 
     def scaled(column: Iterable[int]) -> array[int]:
-        return array("q", (each if each == NO_TIME else min(LAST, max(0, each * size)) for each in column))
+        # The bounds keep `LAST`, and any absurd end, within 64 bits.
+        return array("q", (time if time == NO_TIME else min(LAST, max(0, time * factor)) for time in column))
 
     return replace(
         history, time=scaled(history.time), end_time=scaled(history.end_time), has_nanoseconds=True

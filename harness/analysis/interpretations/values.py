@@ -47,7 +47,8 @@ def _accesses(history: History) -> Iterator[tuple[Any, Any]]:
         if value is None or (reads[f] and value == ""):
             yield None, result
         elif _is_transaction(value):
-            read = [action[2] for action in result or () if _is_action(action) and action[0] not in _WRITES]
+            actions = result if isinstance(result, list) else ()
+            read = [action[2] for action in actions if _is_action(action) and action[0] not in _WRITES]
             yield [action[2] for action in value if action[0] in _WRITES], read
         else:
             yield value, None
@@ -95,6 +96,8 @@ def as_numbers(history: History) -> History:
         if type(value) is str:
             match = NUMBER.fullmatch(value)
             return value if match is None else int(value) if match[1] is None else whole(float(value))
+        if isinstance(value, dict):
+            return {name: parsed(member) for name, member in value.items()}
         return [parsed(each) for each in value] if isinstance(value, list) else whole(value)
 
     values, results = list(map(parsed, history.values)), list(map(parsed, history.results))
