@@ -7,7 +7,12 @@ adapter doesn't see those settings.
 `--program`, `--image` and `--upgrade-to` don't affect a role that has an image of its own. To change that
 image, use the setting `server.image.ROLE`.
 
-An upgrade to the same program with the same arguments would test nothing, and is refused.
+A run takes three steps:
+
+1. `asked_builds` reads the settings, and fills in what the adapter declares. It touches nothing.
+2. `fetch_builds` downloads and unpacks the images. The run stores their digests in place of their tags.
+3. `describe_builds` gives each role's builds to its agent as plain data. The agent finds the programs in
+   them, and refuses an upgrade that would change nothing (`agent/servers/builds.py`).
 """
 
 from __future__ import annotations
@@ -36,7 +41,7 @@ from .images import TOOLS, Image, check_tools
 from .roles import compose_files, roles_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from .adapter import ServerNode, Servers
 
@@ -47,38 +52,58 @@ def asked_builds(system: type[Servers], settings: Mapping[str, Any]) -> dict[str
     Raises:
         UsageError: one is malformed, or there are two to start with.
     """
+    chosen = {name: text for name, text in settings.items() if is_build_setting(name)}
     if compose_files(system):
-        for name in set(filter(is_build_setting, settings)) - {COMPOSE, UPGRADE_TO, *PROJECT_OPTIONS}:
-            raise UsageError(
-                f"The compose file names the images, so leave out {name.replace('server.', '--')}."
-            )
+        _refuse_builds_for_project(chosen)
         return {}
+    _refuse_inapplicable(system, chosen)
+    # A relative path begins at the adapter if that names it, and at the current folder if the user does.
+    adapter_folder = Path(source_of(system)).parent
+    builds = {name: _parse(name, text, adapter_folder) for name, text in _defaults(system, chosen).items()}
+    return builds | {name: _parse(name, text, Path()) for name, text in chosen.items()}
+
+
+def _defaults(system: type[Servers], chosen: Collection[str]) -> dict[str, str]:
+    """Return the builds that an adapter declares, without those that the user's settings replace."""
+    declared = {UPGRADE_TO: system.upgrade_to, IMAGE: system.image, **_role_images(system)}
+    replaced = {*chosen, IMAGE} if PROGRAM in chosen else chosen
+    return {name: text for name, text in declared.items() if isinstance(text, str) and name not in replaced}
+
+
+def _role_images(system: type[Servers]) -> dict[str, str]:
+    """Return the image of each role that has its own, by the setting that changes it."""
+    return {f"{IMAGE}.{name}": role.image for name, role in roles_of(system).items() if role.image}
+
+
+def _refuse_builds_for_project(chosen: Collection[str]) -> None:
+    for name in chosen:
+        if name not in (COMPOSE, UPGRADE_TO, *PROJECT_OPTIONS):
+            flag = name.replace("server.", "--")
+            raise UsageError(f"The compose file names the images, so leave out {flag}.")
+
+
+def _refuse_inapplicable(system: type[Servers], chosen: Collection[str]) -> None:
+    """Raise `UsageError` for a setting that no role of an adapter would use."""
     for name in PROJECT_OPTIONS:
-        if name in settings:
+        if name in chosen:
             raise only_for_projects(name, system.name)
-    if IMAGE in settings and PROGRAM in settings:
+    if IMAGE in chosen and PROGRAM in chosen:
         raise UsageError("--image and --program can't be combined; leave one out.")
-    declared = {UPGRADE_TO: system.upgrade_to} | ({} if PROGRAM in settings else {IMAGE: system.image})
-    of_roles = {f"{IMAGE}.{name}": role.image for name, role in roles_of(system).items() if role.image}
-    for name in filter(is_build_setting, settings):
-        if name not in (*of_roles, *(BUILD_SETTINGS if len(of_roles) < len(system.roles) else ())):
-            can_be = f"; the roles with an image of their own take --setting {' or '.join(of_roles)}"
-            raise UsageError(
-                f"The setting {name} applies to no role of {system.name}{can_be * bool(of_roles)}."
-            )
-    declared |= of_roles
-    beside = Path(source_of(system)).parent
-    builds = {
-        name: _parse(name, text, beside)
-        for name, text in declared.items()
-        if isinstance(text, str) and name not in settings
-    }
-    return builds | {
-        name: _parse(name, settings[name], Path()) for name in filter(is_build_setting, settings)
-    }
+    role_settings = list(_role_images(system))
+    all_have_images = len(role_settings) == len(system.roles)
+    applicable = role_settings if all_have_images else [*role_settings, *BUILD_SETTINGS]
+    for name in chosen:
+        if name not in applicable:
+            message = f"The setting {name} applies to no role of {system.name}"
+            if role_settings:
+                message += (
+                    f"; the roles with an image of their own take --setting {' or '.join(role_settings)}"
+                )
+            raise UsageError(f"{message}.")
 
 
 def _parse(setting: str, text: object, beside: Path) -> Path | Image:
+    """Return the build that a setting names. `--upgrade-to` names a program only if it begins like a path."""
     if not isinstance(text, str) or not text or "\0" in text:
         raise UsageError(f"The setting {setting} must be a path or the name of an image, not {text!r}.")
     if setting == PROGRAM or (setting == UPGRADE_TO and text.startswith(("/", ".", "~"))):
@@ -101,23 +126,29 @@ def fetch_builds(system: type[Servers], settings: Mapping[str, Any], *, over_ssh
         admit_build(
             settings.get(name, str(build)),
             named_by=None if name in settings else Path(source_of(system)),
-            needs_fetching=isinstance(build, Image) and not _as_run(system, build).is_cached,
+            needs_fetching=isinstance(build, Image) and not _for_runtime(system, build).is_cached,
         )
-        exact[name] = str(_fetched(_as_run(system, build)) if isinstance(build, Image) else build)
+        exact[name] = str(_fetched(_for_runtime(system, build)) if isinstance(build, Image) else build)
         remember_build(exact[name])
     return exact
 
 
-def _as_run(system: type[Servers], image: Image) -> Image:
-    """Return an image for a container, if root has runc. An adapter's `user` expects to own all its files."""
+def _for_runtime(system: type[Servers], image: Image) -> Image:
+    """Return an image in the form for what will run it: a container of runc, or else a sandbox of bwrap.
+
+    In a container, files keep the owners that the image gives them. An adapter's `user` expects to own all
+    its files, so such an adapter always gets the sandbox.
+    """
     has_user = any(role.user for role in roles_of(system).values())
     return image if has_user or not shutil.which("runc") else image.for_containers()
 
 
 def _fetched(image: Image) -> Image:
-    check_tools(
-        {name: package for name, package in TOOLS.items() if name != "bwrap" or not image.keeps_owners}
-    )
+    """Unpack an image into the cache, and return it with its digest."""
+    tools = dict(TOOLS)
+    if image.keeps_owners:  # runc runs it
+        del tools["bwrap"]
+    check_tools(tools)
     pinned = image.nearest().pinned()
     pinned.unpack()
     return pinned
@@ -127,19 +158,19 @@ def describe_builds(system: type[Servers], settings: Mapping[str, Any], role: st
     """Describe the first build of a role, and any upgraded one, for the agent."""
     builds = asked_builds(system, settings)
     if compose_files(system):
-        return [{}] * (1 + (UPGRADE_TO in settings))  # its role has them
+        return [{}, {}] if UPGRADE_TO in settings else [{}]  # `compose/launches.py` fills them in
     if role_image := builds.get(f"{IMAGE}.{role}"):
         return [_describe(system, role_image)]
-    first = builds.get(IMAGE) or builds.get(PROGRAM)
-    return [
-        _describe(system, build)
-        for build in ([first, builds[UPGRADE_TO]] if UPGRADE_TO in builds else [first])
-    ]
+    descriptions = [_describe(system, builds.get(IMAGE) or builds.get(PROGRAM))]
+    if UPGRADE_TO in builds:
+        descriptions.append(_describe(system, builds[UPGRADE_TO]))
+    return descriptions
 
 
 def _describe(system: type[Servers], build: Path | Image | None) -> dict[str, Any]:
+    """Describe a build. An empty description means the program that the adapter's command finds."""
     if isinstance(build, Image):
-        return describe_image(_as_run(system, build))
+        return describe_image(_for_runtime(system, build))
     return {} if build is None else {"program": str(build)}
 
 
