@@ -127,7 +127,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     tested: tuple[str, ...] | None = None
     """The faults that were seen to take effect in a real run of a search."""
     alarm: str = ""
-    """Its first remark that the verdict on many runs has to repeat, as on two leaders in one term."""
+    """Its remarks that the verdict on many runs has to repeat, as on two leaders in one term."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:

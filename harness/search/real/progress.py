@@ -62,7 +62,7 @@ class CaseRun:
         result = structs.replace(
             self.result.with_verdict(verdict, *(finding.id for finding in findings)),
             seconds=round(ended - self.ended, 3),
-            alarm=next((str(remark) for remark in remarks_of(verdict) if isinstance(remark, Alarm)), ""),
+            alarm=" ".join(remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)),
             was_overloaded="busy" in context or bool(self.plan.safety_only),
             tested=tuple(sorted({fault["fault"] for fault in occurrences if fault.get("took_effect", True)})),
         )
