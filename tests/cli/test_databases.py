@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.agent.servers.builds import is_installed
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
 
@@ -50,7 +51,7 @@ def needs(name):
         pytest.skip(str(error))
     folders = ":".join(["/usr/sbin", *(each for pattern in system.path for each in glob(pattern))])  # noqa: PTH207  absolute patterns
     for program, package in system.packages.items():
-        if not (Path(program).is_file() or shutil.which(program) or shutil.which(program, path=folders)):
+        if not (shutil.which(program) or is_installed(program, folders)):
             pytest.skip(f"this needs {package}")
 
 

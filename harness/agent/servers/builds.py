@@ -135,11 +135,18 @@ def named_program(given: Path, usual: str) -> Path:
     raise OSError(f"{given} is neither a program nor a folder that contains {name}.")
 
 
+def is_installed(name: str, path: str) -> bool:
+    """Return whether this host has a program on a PATH, or a file, whose name may be a pattern."""
+    if "/" not in name:
+        return shutil.which(name, path=path) is not None
+    return os.access(name, os.F_OK) or any(glob.iglob(name))  # noqa: PTH207  an absolute pattern
+
+
 def _check_installed(build: Mapping[str, Any]) -> None:
     path = build["environment"]["PATH"]
     programs = [command[0] for command in (*build["prepare"], build["start"]) if "/" not in command[0]]
     for program in (*build["packages"], *programs):
-        if not (Path(program).exists() if "/" in program else shutil.which(program, path=path)):
+        if not is_installed(program, path):
             package = build["packages"].get(program)
             if package is None:
                 raise OSError(f"{program} is not on the PATH; install it, or name its folder in `path`.")

@@ -12,7 +12,6 @@ import errno
 import glob
 import os
 import platform
-import shutil
 import sys
 import time
 from itertools import islice
@@ -20,7 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..bootstrap import PYTHON
-from ..servers.builds import SBIN, search_path
+from ..servers.builds import SBIN, is_installed, search_path
 from .bundle import HostBundle
 from .packages import install_packages, package_manager
 from .project_mounts import mount_projects
@@ -83,11 +82,7 @@ class Depot:
             "python": sys.executable,
             "manager": package_manager(),
             "is_root": os.geteuid() == 0,
-            "missing": [
-                name
-                for name in programs
-                if not (os.access(name, os.F_OK) if "/" in name else shutil.which(name, path=folders))
-            ],
+            "missing": [name for name in programs if not is_installed(name, folders)],
             "copies": dict(islice(_sizes_under(copied), MAX_LISTED_FILES)),
         }
 

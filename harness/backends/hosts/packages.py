@@ -34,10 +34,10 @@ NAMES_FOR_DNF = {
 """Adapters name Debian's packages. Any other is taken to have the same name. None was tried with dnf."""
 NOTES_FOR_DNF = {
     "etcd": "RHEL 9 and its relatives have etcd only in a further repository.",
-    "galera": "galera has its library below /usr/lib64, so link /usr/lib/galera to its folder.",
     "iptables": "On RHEL 10, iptables also needs kernel-modules-extra.",
     "redis": "RHEL 10 has Valkey in place of redis, and Amazon Linux calls the program redis6-server.",
 }
+"""These are left to the host's owner: we add no repository, change no kernel, and test no other program."""
 
 
 class Requirement(NamedTuple):

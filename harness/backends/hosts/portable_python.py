@@ -92,6 +92,8 @@ def _pack(interpreter: Path, standard: Path, modules: Sequence[Path]) -> Portabl
     binary = read_binary(interpreter)
     if binary is None or not binary.loader:
         raise OSError(f"{interpreter} is not a dynamically linked 64-bit program for Linux")
+    if b"argv0" not in Path(binary.loader).read_bytes():
+        raise OSError("that needs glibc 2.33 or later on this machine")
     compiled = [file for file in modules if file.suffix == ".so"]
     libraries = shared_libraries([interpreter, *compiled])
     beside = [library.with_name(name) for library in libraries for name in LOADED_LATER]

@@ -26,7 +26,8 @@ from splitbrain.servers import ServerNode
 
 from .mariadb import MariaDB
 
-PROVIDER = "/usr/lib/galera/libgalera_smm.so"
+PROVIDER = "/usr/lib*/galera*/libgalera_smm.so"
+"""Debian has the library below /usr/lib, and Fedora and its relatives below /usr/lib64."""
 RESTART = """
 saved=$(grep -h my_uuid data/gvwstate.dat "$HOME/gvwstate.dat" | head -n 1; tail -n +2 "$HOME/gvwstate.dat")
 echo "$saved" > data/gvwstate.dat
@@ -72,7 +73,8 @@ class Galera(MariaDB):
         }
 
     def prepare(self, node: ServerNode) -> list[list[Any]]:
-        return [*super().prepare(node), ["cp", node.home / "gvwstate.dat", "data"]]
+        link = ["sh", "-c", f'set -- {PROVIDER}; ln -sf "$1" "$HOME/libgalera_smm.so"']
+        return [*super().prepare(node), ["cp", node.home / "gvwstate.dat", "data"], link]
 
     def start(self, node: ServerNode) -> list[Any]:
         """Return the command. The first node bootstraps the cluster once; later starts use `RESTART`."""
@@ -85,7 +87,8 @@ class Galera(MariaDB):
             *super().start(node), "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
             f"--innodb-flush-log-at-trx-commit={self.settings['innodb_flush_log_at_trx_commit']}",
             f"--wsrep-sync-wait={self.settings['wsrep_sync_wait']}", "--wsrep-on=ON",
-            f"--wsrep-provider={PROVIDER}", f"--wsrep-provider-options={';'.join(provider)}",
+            f"--wsrep-provider={node.home}/libgalera_smm.so",
+            f"--wsrep-provider-options={';'.join(provider)}",
             f"--wsrep-node-address={node.address}", f"--wsrep-node-name={node.name}",
             f"--wsrep-cluster-address=gcomm://{','.join(each.address for each in node.cluster)}",
         ]  # fmt: skip
