@@ -52,6 +52,9 @@ ARCHIVE_TTL_SECONDS = 7 * 86_400
 RUN, ARCHIVE = "splitbrain-run-", "splitbrain-agent-"
 """How our names begin. The user may name a folder that holds other things, and those are never touched."""
 
+DEFAULT_FOLDER = "/var/tmp/splitbrain-of-"  # noqa: S108  `make_private` checks it
+"""With the login's name, the folder of a remote host for which the user names none."""
+
 CACHE, PYTHON = "splitbrain-uploads", "splitbrain-python-"
 """The folder of the uploaded files, and how that of a Python that was brought along begins."""
 
@@ -88,7 +91,7 @@ def main() -> None:
     os.environ.update(order.get("environment", {}))
     signal.alarm(timeout)
     try:
-        folder = Path(order["folder"] or f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `own` checks it
+        folder = Path(order["folder"] or numbered_folder())
         with suppress(FileNotFoundError):  # `enter` distinguishes a failure from a concurrent clean-up
             make_private(folder)
         archive = folder / f"{ARCHIVE}{order['digest'][:16]}.pyz"
@@ -121,6 +124,11 @@ def main() -> None:
     os.environ["TMPDIR"] = str(run)  # for the files of a compiler that is killed
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), order["mode"], str(run)]
     os.execv(sys.executable, command)  # noqa: S606  no shell is wanted
+
+
+def numbered_folder() -> Path:
+    """Return the folder for orders that name none. Earlier releases used it on remote hosts too."""
+    return Path(f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `make_private` checks it
 
 
 def expire(folder: Path) -> None:
@@ -210,13 +218,18 @@ def say(message: dict[str, Any]) -> None:
     os.write(1, json.dumps(message).encode() + b"\n")
 
 
+def is_private(folder: Path) -> bool:
+    """Return whether a path is a folder that only this user can write to. Raises OSError if it is missing."""
+    found = folder.lstat()
+    return stat.S_ISDIR(found.st_mode) and found.st_uid == os.getuid() and not found.st_mode & 0o022
+
+
 def make_private(folder: Path) -> None:
     """Create or verify a folder that only this user can write to, and check its free space."""
     try:
         folder.mkdir(0o700)
     except FileExistsError:
-        found = folder.lstat()
-        if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.getuid() or found.st_mode & 0o022:
+        if not is_private(folder):
             raise PermissionError(
                 1, "it must be a folder that you own and that no other user can write to", str(folder)
             ) from None

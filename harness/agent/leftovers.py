@@ -23,7 +23,21 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import process_tree
-from .bootstrap import ARCHIVE, CACHE, LOCK, MARK, OWNER, RUN, brought_pythons, lock, remove
+from .bootstrap import (
+    ARCHIVE,
+    CACHE,
+    DEFAULT_FOLDER,
+    LOCK,
+    MARK,
+    OWNER,
+    RUN,
+    brought_pythons,
+    expire,
+    is_private,
+    lock,
+    numbered_folder,
+    remove,
+)
 from .commands import undo_all
 from .supplies.project_mounts import mount_again, remove_mount_points
 
@@ -114,15 +128,31 @@ def clean(run: Path) -> dict[str, list[str]]:
     """
     report: dict[str, list[str]] = {"cleaned": [], "going_on": []}
     with lock(run.parent):
-        for other_run in sorted(run.parent.glob(f"{RUN}*")):
-            if other_run.is_dir() and other_run != run:
-                mode, name = owner_of(other_run), other_run.name.removeprefix(RUN)
-                if mode is None:
-                    report["cleaned"].append(name)
-                    undo(other_run)
-                elif mode in SERVE:
-                    report["going_on"].append(name)
+        _clean_folder(run.parent, run, report)
+    for folder in _former_folders(run):
+        with suppress(FileNotFoundError), lock(folder):  # its last run may delete it
+            _clean_folder(folder, run, report)
+            expire(folder)
     return report
+
+
+def _clean_folder(folder: Path, run: Path, report: dict[str, list[str]]) -> None:
+    for other_run in sorted(folder.glob(f"{RUN}*")):
+        if other_run.is_dir() and other_run != run:
+            mode, name = owner_of(other_run), other_run.name.removeprefix(RUN)
+            if mode is None:
+                report["cleaned"].append(name)
+                undo(other_run)
+            elif mode in SERVE:
+                report["going_on"].append(name)
+
+
+def _former_folders(run: Path) -> list[Path]:
+    """Return the folder that earlier releases used in place of the default one, if this user has it."""
+    with suppress(FileNotFoundError):
+        if str(run).startswith(DEFAULT_FOLDER) and is_private(numbered_folder()):
+            return [numbered_folder()]
+    return []
 
 
 def end(run: Path) -> None:
@@ -163,5 +193,6 @@ def main() -> None:
     run = Path(sys.argv[2])
     report = clean(run)
     shutil.rmtree(run)
-    forget(run.parent, with_uploads=True)
+    for folder in (*_former_folders(run), run.parent):
+        forget(folder, with_uploads=True)
     os.write(1, json.dumps({"cleaned": report}).encode() + b"\n")

@@ -37,7 +37,7 @@ class NamedHost(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=T
     ports: str = f"{PORTS[0]}-{PORTS[1]}"
     """The ports on which nodes may listen."""
     folder: str | None = None
-    """The folder for the agent's files, instead of /var/tmp."""
+    """The folder for all our files on the host, instead of one in /var/tmp."""
     via: Client | None = None
     config: str | None = None
     """A file for `ssh -F`."""

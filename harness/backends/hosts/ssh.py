@@ -23,11 +23,14 @@ and they refuse an unknown or changed host key whatever `StrictHostKeyChecking` 
 
 from __future__ import annotations
 
+import hashlib
+import re
 import shlex
 import socket
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...agent.bootstrap import DEFAULT_FOLDER
 from ...errors import UsageError
 from .failures import HostError, HostFailure, no_name, read_ssh, refuse
 from .remote import Host
@@ -93,10 +96,19 @@ def _host(config: SshConfig) -> Host:
         _transport(config),
         address,
         (int(first), int(last)),
-        named.folder,
+        named.folder or default_folder(config.one("user")),
         config.jump,
         is_remote=True,
     )
+
+
+def default_folder(user: str) -> str:
+    """Return the folder of a login. Commands name it before we log in, so it can't have the user's ID.
+
+    The path stays short and plain, for the sake of Unix sockets and of scripts.
+    """
+    is_plain = re.fullmatch(r"[\w.-]{1,12}", user, re.ASCII)
+    return DEFAULT_FOLDER + (user if is_plain else hashlib.sha256(user.encode()).hexdigest()[:12])
 
 
 def _transport(config: SshConfig) -> Transport:

@@ -201,3 +201,33 @@ def test_all_lies_in_the_folder_where_others_cannot_read_it_and_no_secret_does(
     assert "ran without src/.env" in " ".join(verdict.get("remarks", ())), verdict["reason"]
     assert equipped_machine.shell("h1", "cat /tmp/where").startswith("/data/splitbrain-")
     assert equipped_machine.shell("h1", "find /data/* -prune -perm /044; grep -rl SECRET=1 /data; :") == ""
+
+
+@pytest.mark.parametrize("login", ["cloud", pytest.param("root", marks=pytest.mark.nightly)])
+def test_all_lies_in_the_default_folder_and_the_former_one_is_cleaned(
+    equipped_machine, runs, tmp_path, login
+):
+    layout, hosts = LAYOUTS["package"], equipped_machine.options(login)
+    build(layout, tmp_path, forgets=True)
+    settings = layout.settings + '\nuser = "guest"\nprepare = [["sh", "-c", "ls /var/tmp >/tmp/seen"]]'
+    assert runs.verdict(adapter(layout, tmp_path, settings), *BRIEFLY, *hosts)["valid"] is False
+    assert equipped_machine.shell("h1", "cat /tmp/seen").split() == [f"splitbrain-of-{login}"]
+
+    former = f"/var/tmp/splitbrain-$(id -u {login})"
+    equipped_machine.shell(
+        "h1", f"install -d -o {login} {former} {former}/splitbrain-run-old {former}/splitbrain-uploads"
+    )
+    runs.verdict(*hosts, verb="hosts clean")
+    assert equipped_machine.shell("h1", "ls /var/tmp") == ""
+
+
+@pytest.mark.nightly
+def test_a_search_repeats_each_remark_on_the_uploads(equipped_machine, runs, tmp_path):
+    layout = LAYOUTS["package"]
+    leave_old_copy(layout, tmp_path, equipped_machine)
+    (tmp_path / "src/.env").write_text("SECRET=1")
+    words = ("--faults=pause", "--runs=1", "--jobs=1", *equipped_machine.options("guest"))
+    verdict = runs.verdict(adapter(layout, tmp_path, layout.settings), *words, verb="explore")
+    remarks = " ".join(verdict.get("remarks", ()))
+    assert "ran without src/.env" in remarks, verdict["reason"]
+    assert "the host's own copy" in remarks

@@ -1,16 +1,19 @@
 """Which of the user's files go to remote hosts, and what the hosts have to install."""
 
 import os
+import re
 import shutil
 import sys
 from pathlib import Path
 
 import pytest
 
+from splitbrain.agent.servers.builds import is_installed
 from splitbrain.agent.user_code import digest_of_file
 from splitbrain.backends.events import ServerProgram
 from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
+from splitbrain.backends.hosts.ssh import default_folder
 from splitbrain.backends.hosts.supplies import MAX_UPLOAD_BYTES, supplies_of_nodes
 from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
@@ -232,3 +235,17 @@ def test_nodes_that_differ_and_half_an_upgrade_are_remarked_on():
 def test_the_hosts_of_a_campaign_imply_ssh(tmp_path):
     (tmp_path / "night.toml").write_text('runs = 1\n[[tests]]\nsystem = "kv"\nhosts = "h1"\n')
     assert {test.on for test in read_plan(tmp_path / "night.toml")[1]} == {"ssh"}
+
+
+def test_each_login_has_a_short_and_plain_folder_of_its_own():
+    users = ("admin", "CORP\\jo", "CORP/jo", "sa_" + "1" * 21, "sa_" + "1" * 20)
+    names = {Path(default_folder(user)).name for user in users}
+    assert len(names) == len(users)
+    assert all(re.fullmatch(r"splitbrain-of-\w{1,12}", name) for name in names)
+
+
+def test_a_needed_file_may_lie_where_any_distribution_has_it(tmp_path):
+    (tmp_path / "lib64").mkdir()
+    assert not is_installed(f"{tmp_path}/lib*/engine.so", "")
+    (tmp_path / "lib64/engine.so").touch()
+    assert is_installed(f"{tmp_path}/lib*/engine.so", "")
