@@ -11,7 +11,7 @@ OPERATIONS = {
     "cas": [("write", 5, None), ("cas", [5, 6], None), ("cas", [6, 7], None), ("read", None, 7)],
     "counter": [("add", 5, None), ("add", 2, None), ("read", None, 7), ("read", None, 7)],
 }
-CELLS = ([3, 14, 22, 33], [True, False, False, True], ["ja", "nee", "nee", "ja"])
+CELLS = ([3, 14, 22, 33], [True, False, False, False], ["ja", "nee", "nee", "ja"])
 
 
 def log_with(cells, operations, place):
