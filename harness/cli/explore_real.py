@@ -114,7 +114,13 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     seconds = options["seconds"] or (None if options["seeds"] else DEFAULT_SECONDS)
     budget = Budget(seconds, options["seeds"], options["jobs"], min(DEFAULT_OVERTIME, (seconds or 0) / 2))
     search = RealSearch(
-        space, store, budget, options["first"], main=warm_main(), marks=marks_for_search(store)
+        space,
+        store,
+        budget,
+        options["first"],
+        main=warm_main(),
+        marks=marks_for_search(store),
+        fails_fast=not options["keep_going"],
     )
     is_known = known_findings(store, search.progress.former_ids)
     announced: set[str] = set()
@@ -133,6 +139,7 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
 
         progress = until_enough(search, is_enough)
     verdict = verdict_of(space, progress, options["first"], is_known)
+    verdict["next_seed"] = max((run.case.seed + 1 for run in progress.case_runs), default=None)
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
     new, optional = [found for found in verdict["violations"] if not found["known"]], OptionalSteps()
     for found in new if shrink_seconds and not progress.interrupted else ():

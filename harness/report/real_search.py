@@ -64,6 +64,8 @@ def render_search(
             )
         if verdict.get("valid_run"):
             reports = [*reports, command_line("valid", "report", verdict["valid_run"])]
+        if verdict.get("next_seed") and not to_settle:
+            reports.append(f"next:   add --seed {verdict['next_seed']} to search on with other plans")
         limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
         return joined([[*head, *limits, *undecided], reports])
     found, *others = verdict["violations"]

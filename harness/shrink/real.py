@@ -64,7 +64,8 @@ class PlanShrinker:
     `fails(plan)` runs a plan and returns whether it showed the violation, or None if it could not run.
     `suspects` are the ids of the faults, in the order in which to try them. `points` are series at one crash
     point each, in the same order, to replace series at any point. `recovery` is how long the system may need
-    after a fault, in seconds.
+    after a fault, in seconds. `seen_before_faults` is the second by which the violation had shown, if no
+    fault had begun by then. The load alone is then tried before the original plan.
     """
 
     fails: Callable[[Plan], bool | None]
@@ -75,6 +76,7 @@ class PlanShrinker:
     runs: int | None = None
     interrupted: Callable[[], bool] = lambda: False
     clock: Callable[[], float] = monotonic
+    seen_before_faults: float | None = None
 
     def __post_init__(self) -> None:
         self._began = self.clock()
@@ -86,10 +88,10 @@ class PlanShrinker:
 
     def shrink(self, plan: Plan) -> ShrunkPlan:
         """Return the smallest plan that fails in at least half of its runs, or else the most reliable one."""
-        failed, runs = self._first_failure(plan)
-        found = [plan]
+        load_alone = self._failing_load(plan)
+        original = (0, 0) if load_alone else self._first_failure(plan)
+        found = [plan, load_alone] if load_alone else [plan]
         results: list[ShrunkPlan] = []
-        original = failed, runs
         while found:
             complete = self._search(found)
             smallest = found.pop()
@@ -109,6 +111,17 @@ class PlanShrinker:
         return dataclasses.replace(
             best, runs=self._runs, original=original, is_minimal=is_minimal and best.failed > 0
         )
+
+    def _failing_load(self, plan: Plan) -> Plan | None:
+        """Return a short plan without faults, if the violation came before them and shows in that too."""
+        if self.seen_before_faults is None or not plan.faults:
+            return None
+        seconds = round(2 * max(LEAD_IN, self.seen_before_faults), 3)
+        for duration in (seconds, seconds + WITHOUT_FAULTS):
+            load_alone = Plan(plan.seed, min(plan.duration, duration), 0.0)
+            if self._has_room(load_alone) and self._run(load_alone):
+                return load_alone
+        return None
 
     def _first_failure(self, plan: Plan) -> tuple[int, int]:
         """Run a plan until it fails, within a third of the budget. Return the failures and the runs."""

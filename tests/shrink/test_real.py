@@ -92,3 +92,10 @@ def test_the_load_alone_is_run_once_and_every_fault_that_is_left_matters():
 
 def test_a_run_that_decided_nothing_does_not_show_that_a_fault_is_needed():
     assert not PlanShrinker(lambda plan: bool(lasting(plan, "kill")) or None).shrink(PLAN).is_minimal
+
+
+def test_a_failure_that_came_before_any_fault_is_repeated_briefly_and_without_them():
+    tried = []
+    shrunk = PlanShrinker(lambda plan: not tried.append(plan), seen_before_faults=0.4).shrink(PLAN)
+    assert tried == [Plan(1, 2.0, 0.0)] * 6
+    assert shrunk.is_minimal

@@ -88,7 +88,12 @@ class PlannedRun:
         )
 
     def start(
-        self, folder: Path, seconds: float, main: Callable[[Sequence[str]], int] | None = None
+        self,
+        folder: Path,
+        seconds: float,
+        main: Callable[[Sequence[str]], int] | None = None,
+        *,
+        fail_fast: bool = False,
     ) -> Subcommand:
         """Start it in a store of its own. It is expected to take at most some seconds."""
 
@@ -98,7 +103,8 @@ class PlannedRun:
             return run_words(replace(for_a_plan(self.options), plan=write_plan(store / "plan.json", plan)))
 
         if not self.has_control:
-            return Subcommand(words(self.plan, folder), folder, seconds, main)
+            flags = ["--fail-fast"] if fail_fast else []
+            return Subcommand([*words(self.plan, folder), *flags], folder, seconds, main)
         beside = folder / ".control"
         control = Subcommand(words(Plan(self.plan.seed, seconds, 0.0), beside), beside, seconds, main)
         return _ControlledRun(words(self.plan, folder), folder, seconds, main, control)

@@ -81,6 +81,8 @@ class RealSearch:
         marks: they say which findings are known.
         usual: options whose own runs are among the cases (`usual_cases.py`).
         follows_up: whether a run with an outage is repeated.
+        fails_fast: whether the first run ends at its first violation. A bug that needs no fault shows there,
+            and checking the later runs as they go would take processor time from their servers.
     """
 
     def __init__(
@@ -95,6 +97,7 @@ class RealSearch:
         marks: Marks = NO_MARKS,
         usual: RunOptions | None = None,
         follows_up: bool = True,
+        fails_fast: bool = False,
     ) -> None:
         self.progress = Progress()
         self._began = monotonic()
@@ -106,6 +109,7 @@ class RealSearch:
         self._source = source or self._cases
         self._has_own_cases = source is None
         self._follows_up = follows_up and self._has_own_cases
+        self._fails_fast = fails_fast and not any(map(marks.is_known, marks.remarks))
         self._agenda = Agenda(self.progress)
         is_dense = self._has_own_cases and has_dense_cases(space)
         self._capacity = Capacity(budget.jobs, OF_DENSE_CASES if is_dense else OF_SERVERS)
@@ -306,7 +310,10 @@ class RealSearch:
         longest = plan.duration + plan.recovery + (len(case.episodes or plan.faults) + 3) * patience
         longest += usual.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())
-        process = planned.start(records.scratch(case.seed, planned.number), longest, self._main)
+        fail_fast = self._fails_fast and not (self._running or self.progress.case_runs)
+        process = planned.start(
+            records.scratch(case.seed, planned.number), longest, self._main, fail_fast=fail_fast
+        )
         begun = CaseRun(case, plan, result, monotonic() - self._began)
         self._running[process] = _Running(begun, planned, needs_the_machine, self._possible)
 

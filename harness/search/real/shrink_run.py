@@ -174,6 +174,7 @@ def shrink_run(
             seconds=seconds,
             runs=runs,
             interrupted=lambda: reruns.interrupted,
+            seen_before_faults=_seen_before_faults(violations),
         ).shrink(spec.plan)
         on_ext4 = _on_ext4(reruns, shrunk) if can(system, BUILDS) else None
         example, files, folders = None, None, {}
@@ -207,6 +208,11 @@ def shrink_run(
         result["needs"] = sorted({fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults})
     result["finding"] = _remember(RunDirectory(folder), result, example)
     return result
+
+
+def _seen_before_faults(violations: Sequence[Mapping[str, Any]]) -> float | None:
+    signature = violations[0].get("evidence", {}).get(SIGNATURE, {}) if violations else {}
+    return signature["seen"] / 1e9 if signature.get("after") == [] else None
 
 
 def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:

@@ -16,6 +16,8 @@ from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
+from splitbrain.spec.record import read_record
+from splitbrain.store.directory import RunDirectory
 from splitbrain.store.run_journals import RunResult
 from splitbrain.support.log_lines import kind_of
 from splitbrain.verdict import Alarm, Verdict
@@ -293,3 +295,13 @@ def test_a_search_stops_when_its_first_cluster_never_serves(tmp_path):
     done = splitbrain("explore", system, "--on=local", "--nodes=1", "--jobs=1", "--runs=3", folder=tmp_path)
     assert done.returncode == 2
     assert [path.name for path in tmp_path.glob("store/mine/*")] == ["failed-start"]
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_the_first_run_of_a_search_ends_at_its_violation(tmp_path):
+    options = ("--on=local", "--faults=pause", "--runs=1", "--shrink=0", "--json")
+    ended = splitbrain("explore", f"{TOY}:TwiceWrong", *options, folder=tmp_path)
+    verdict = json.loads(ended.stdout)
+    assert read_record(RunDirectory(tmp_path / verdict["violations"][0]["run"])).outcome.stopped
+    assert verdict["next_seed"] == 1
