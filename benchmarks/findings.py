@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from splitbrain.findings.fingerprint import Fingerprint, fingerprint
-from splitbrain.findings.titles import best_title
+from splitbrain.findings.titles import Title, best_title
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.simulation.check_case import assess
@@ -53,11 +53,11 @@ def main() -> int:
     bugs = [(system, bug) for system in asked.systems for bug in BUGS[system].split()]
     findings = runs = 0
     for system, bug in bugs:
-        titles: dict[str, list[str]] = defaultdict(list)
+        titles: dict[str, list[Title]] = defaultdict(list)
         for finding in islice(failures(system, bug), asked.failures):
-            titles[finding.id].append(finding.title)
+            titles[finding.id].append(finding.ranked_title)
         for name, of_runs in titles.items():
-            print(f"{bug:22} {name:32} {len(of_runs):3} runs  {best_title(of_runs)}", flush=True)
+            print(f"{bug:22} {name:32} {len(of_runs):3} runs  {best_title(of_runs).text}", flush=True)
         findings += len(titles)
         runs += sum(map(len, titles.values()))
     print(f"{findings} findings in {runs} failing runs of {len(bugs)} bugs")

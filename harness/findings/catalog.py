@@ -26,7 +26,7 @@ from .fingerprint import broader_ids, fingerprints
 from .grouping import Grouping
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
-from .titles import best_title
+from .titles import Title, best_title
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -47,13 +47,13 @@ APPLY_MOVES = (
     """
     CREATE TEMP TABLE found AS
     SELECT json_extract(grouped.value, '$[0]') AS finding, runs.path AS path, system, backend, bugs,
-        revision, started, operations, is_replay, cause, shape, sentence, title
+        revision, started, operations, is_replay, cause, shape, sentence, title, title_rank
     FROM json_each(:of_runs) grouped JOIN runs ON runs.path = grouped.key
     UNION ALL
     SELECT json_extract(grouped.value, '$[' || (other.key + 1) || ']'), runs.path, system, backend, bugs,
         revision, started, operations, is_replay, json_extract(other.value, '$.kind'),
         json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence'),
-        json_extract(other.value, '$.title')
+        json_extract(other.value, '$.title'), json_extract(other.value, '$.title_rank')
     FROM json_each(:of_runs) grouped JOIN runs ON runs.path = grouped.key JOIN json_each(other_findings) other
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
@@ -169,9 +169,9 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     groups: dict[str, list[dict[str, Any]]] = {}
     for row in ask(COUNT):
         groups.setdefault(row["finding"], []).append(row)
-    titles: dict[str, list[str]] = {}
-    for row in ask("SELECT finding, title FROM found ORDER BY started, path"):
-        titles.setdefault(row["finding"], []).append(row["title"])
+    titles: dict[str, list[Title]] = {}
+    for row in ask("SELECT finding, title, title_rank FROM found ORDER BY started, path"):
+        titles.setdefault(row["finding"], []).append(Title(row["title"], row["title_rank"] or 0))
     found = []
     for name, counted in groups.items():
         if name not in newest:
@@ -205,7 +205,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 last=Sighting(latest["last"], latest["revision"]),
                 bugs=tuple(sorted({bug for row in originals for bug in row["bugs"].split()})),
                 **_replay(index.store, (name, *also), easiest[name], index),
-                title=best_title(titles[name]),
+                title=best_title(titles[name]).text,
                 also=also,
                 former_ids=former,
                 nights=tuple(nights.get(name, ())),

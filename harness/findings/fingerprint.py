@@ -38,12 +38,14 @@ from .titles import (
     CLIENTS_SAW,
     INTERNAL,
     READS,
+    SEEN_BY_CLIENTS,
     UNNOTICED,
+    Title,
     best_title,
     capitalized,
     has_repeated_value,
     is_alone,
-    title_of,
+    ranked_title,
 )
 
 if TYPE_CHECKING:
@@ -89,6 +91,12 @@ class Fingerprint:
     """What tells two bugs with this ID apart, once one of them is marked as known (`scope.py`)."""
     faults: tuple[str, ...] | None = field(default=None, compare=False)
     """The faults that can have caused it. None stands for all faults of its run."""
+    title_rank: int = field(default=0, compare=False)
+
+    @property
+    def ranked_title(self) -> Title:
+        """Its title, to be compared with those of other runs."""
+        return Title(self.title, self.title_rank)
 
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
         """Return what a mark asks of it."""
@@ -109,7 +117,8 @@ def _described(
     system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
 ) -> Fingerprint:
     """Return the fingerprint of one of a run's violations, with what the others add to it."""
-    found = replace(_untitled(system, violation), title=_title(violation, violations))
+    title = _title(violation, violations)
+    found = replace(_untitled(system, violation), title=title.text, title_rank=title.rank)
     if signature := violation.get("evidence", {}).get(SIGNATURE):
         faults = signature.get("needs", signature.get("after"))
         found = replace(found, faults=None if faults is None else tuple(faults))
@@ -178,17 +187,20 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
     return capitalized("; ".join(dict.fromkeys(finding.title for finding in fingerprints("", violations))))
 
 
-def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> str:
+def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
     """Title a finding by all of its witnesses. If it stands for the whole run, add what clients saw."""
     same_kind = [found for found in violations if found["kind"] == violation["kind"]]
-    shape = _untitled("", violation).shape
-    title = best_title(title_of(found) for found in same_kind if _untitled("", found).shape == shape)
-    if SIGNATURE in violation.get("evidence", {}) or _distance(violation)[0] >= IN_HISTORY:
+    shape, own = _untitled("", violation).shape, ranked_title(violation)
+    title = best_title(ranked_title(found) for found in same_kind if _untitled("", found).shape == shape)
+    if SIGNATURE in violation.get("evidence", {}):
+        return title if title.rank > own.rank else own  # this witness is the one shown below the title
+    if _distance(violation)[0] >= IN_HISTORY:
         return title
     for distance in (IN_HISTORY, OUTAGE):
-        if seen := best_title(title_of(found) for found in violations if _distance(found)[0] == distance):
-            return f"{title}{CLIENTS_SAW}{seen}"
-    return title + UNNOTICED if violation["kind"] in INTERNAL else title
+        seen = best_title(ranked_title(found) for found in violations if _distance(found)[0] == distance)
+        if seen.text:
+            return Title(f"{title.text}{CLIENTS_SAW}{seen.text}", SEEN_BY_CLIENTS + seen.rank)
+    return title._replace(text=title.text + UNNOTICED) if violation["kind"] in INTERNAL else title
 
 
 def blamed_in(shape: str) -> str:

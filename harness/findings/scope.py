@@ -75,6 +75,6 @@ class Scope(NamedTuple):
     def sentence(self) -> str:
         """Say which runs a mark with this scope excuses."""
         if not self.needs:
-            return "The bug needs no fault, so the mark excuses every run with this symptom."
+            return "No fault was shown to be needed, so the mark excuses every run with this symptom."
         needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
         return f"The mark excuses only runs that have this symptom, and {needs}."

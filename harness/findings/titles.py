@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from textwrap import shorten
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.isolation import levels
 from splitbrain.checkers.values import listed
@@ -18,14 +18,16 @@ from ..agent.exits import without_colours
 from .crashes import cause_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
 SYMPTOM = "symptom"
 LOST_WRITE, STALE_READ, MISSED_WRITE = "lost write", "stale read", "stale read or lost write"
 UNWRITTEN = "read of a value that nobody wrote"
 BY_SOURCE = {"another-key": "read of another key's value", "refused-write": "refused write took effect"}
 NO_ORDER = "answers that contradict each other"
-NEEDS = " after "
+VAGUE = {NO_ORDER: 0, MISSED_WRITE: 1}
+"""The ranks of the symptoms that say less than all others."""
+PRECISE, SEEN_BY_CLIENTS, SHRUNK = 2, 4, 8
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
 INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY")
 """Kinds of violation inside a protocol, which clients need not notice."""
@@ -71,29 +73,36 @@ BY_KIND = {
 """Other kinds, such as `lost-write` of a set, are words already."""
 
 
+class Title(NamedTuple):
+    """A title, and how much it says: the rank of its symptom, plus `SEEN_BY_CLIENTS` and `SHRUNK`."""
+
+    text: str
+    rank: int = 0
+
+
+def ranked_title(violation: Mapping[str, Any]) -> Title:
+    """Return the title of a violation as `verdict.json` has it, with its rank."""
+    kind, evidence = str(violation.get("kind")), violation.get("evidence") or {}
+    symptom = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
+    needs, rank = evidence.get("signature", {}).get("needs"), VAGUE.get(symptom, PRECISE)
+    return Title(f"{symptom} after {listed(needs)}", rank + SHRUNK) if needs else Title(symptom, rank)
+
+
 def title_of(violation: Mapping[str, Any]) -> str:
     """Return the title of a violation as `verdict.json` has it."""
-    kind, evidence = str(violation.get("kind")), violation.get("evidence") or {}
-    title = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
-    needs = evidence.get("signature", {}).get("needs")
-    return f"{title}{NEEDS}{listed(needs)}" if needs else title
+    return ranked_title(violation).text
 
 
-def best_title(titles: Iterable[str]) -> str:
+def best_title(titles: Iterable[Title]) -> Title:
     """Return the title for several witnesses or runs of one finding: the commonest of those that say most."""
     counts = Counter(titles)
+    return max(counts, key=lambda title: (title.rank, counts[title]), default=Title(""))
 
-    def merit(title: str) -> tuple[bool, bool, bool, bool, int]:
-        symptom = title.partition(NEEDS)[0].rpartition(CLIENTS_SAW)[2]
-        return (
-            NEEDS in title,
-            CLIENTS_SAW in title,
-            symptom != NO_ORDER,
-            symptom != MISSED_WRITE,
-            counts[title],
-        )
 
-    return max(counts, key=merit, default="")
+def agreeing_with_title(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the witnesses of one finding that have its title, or a vaguer one."""
+    best = best_title(map(ranked_title, violations))
+    return [found for found in violations if (own := ranked_title(found)) == best or own.rank < best.rank]
 
 
 def capitalized(title: str) -> str:

@@ -59,7 +59,7 @@ CREATE TABLE runs (
     nodes INTEGER,
     clients INTEGER, seed INTEGER, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
     bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT, other_findings TEXT,
-    title TEXT, heading TEXT, failures TEXT, is_replay INTEGER DEFAULT 0,
+    title TEXT, title_rank INTEGER, heading TEXT, failures TEXT, is_replay INTEGER DEFAULT 0,
     {", ".join(f"{name} REAL" for name in MEASURED)}
 );
 CREATE INDEX by_start ON runs (started);

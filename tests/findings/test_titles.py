@@ -111,12 +111,12 @@ def test_the_witness_with_ordinary_values_is_shown():
 def test_the_title_of_a_broken_protocol_says_what_clients_saw_in_any_of_its_runs():
     leaders = {"kind": "ES", "evidence": {"term": 2, "notes": [{"kind": "elected"}]}}
     unnoticed, outage, lost = (
-        fingerprint("raft", [leaders, *effects]).title
+        fingerprint("raft", [leaders, *effects]).ranked_title
         for effects in ([], [{"kind": "LIVE"}], [violation(LOST)])
     )
-    assert unnoticed == "two leaders in term 2; no effect on clients was found"
-    assert outage == "two leaders in term 2; clients saw: outage"
-    assert best_title([unnoticed, unnoticed, lost]) == "two leaders in term 2; clients saw: lost write"
+    assert unnoticed.text == "two leaders in term 2; no effect on clients was found"
+    assert outage.text == "two leaders in term 2; clients saw: outage"
+    assert best_title([unnoticed, unnoticed, lost]).text == "two leaders in term 2; clients saw: lost write"
 
 
 @pytest.mark.parametrize(
@@ -134,3 +134,9 @@ def test_a_lost_entry_is_one_finding_whichever_notes_show_it_and_the_old_ids_lea
         found = fingerprint("raft", [{"kind": "LC", "evidence": {"notes": notes}}])
         assert found.id == f"raft-lc-{digest('raft', 'LC', 'committed elected')[:6]}"
         assert found.id == current_id(f"raft-lc-{digest('raft', 'LC', shape)[:6]}")
+
+
+@pytest.mark.parametrize("signature", [{}, {"shape": "read", "seen": 1}])
+def test_the_title_of_a_run_agrees_with_the_witness_below_it(signature):
+    violations = [violation(story, **signature) for story in (f"{LOST}, read 2", LOST, LOST)]
+    assert title_of_run(violations).lower() == title_of(clearest_first(violations)[0])

@@ -24,7 +24,16 @@ DEPENDENCIES = ("ww", "wr", "rw")
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
 """The last answer of a system may come this long before the fault that stops it."""
-NOT_SHOWN = ("explanation", "signature", "cause", "refused", "cited_operations", "key", "holds")
+NOT_SHOWN = (
+    "explanation",
+    "signature",
+    "cause",
+    "refused",
+    "cited_operations",
+    "key",
+    "holds",
+    "commonest_error",
+)
 UNUSUAL_VALUE = re.compile(r"\w{8}|-\d|\\|''")
 """A long or negative number, and a long, escaped or empty text."""
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
@@ -60,6 +69,7 @@ class WitnessEvent(NamedTuple):
     steps: Sequence[TransactionStep] = ()
     client: str | None = None
     decimals: int = 3
+    timed_out: bool = False
 
     @property
     def clock(self) -> str:
@@ -254,7 +264,9 @@ def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str,
         shortest = min(alike, key=lambda each: len(each["evidence"].get("circle", ())))
         ordered.sort(key=lambda each: each is not shortest)
     elif ordered and _missed_a_write(ordered[0]):
-        simplest = min(filter(_missed_a_write, ordered), key=_difficulty)
+        from ...findings.titles import agreeing_with_title
+
+        simplest = min(agreeing_with_title([*filter(_missed_a_write, ordered)]), key=_difficulty)
         ordered.sort(key=lambda violation: violation is not simplest)
     return ordered
 
@@ -315,6 +327,7 @@ def _operation(
         process=operation.get("process"),
         position=operation["position"],
         complete=_completion(operation),
+        timed_out=operation.get("status") == "info",
         says=printable(operation.get("says") or ""),
         line=context.get("line"),
         client=printable(context["client"]) if "client" in context else None,

@@ -152,7 +152,9 @@ def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:
     return {
         "kind": finding.kind,
         "finding": finding.id,
-        "title": best_title(found.title for run in case_runs for found in run.findings if found.id == name),
+        "title": best_title(
+            found.ranked_title for run in case_runs for found in run.findings if found.id == name
+        ).text,
         "summary": finding.sentence,
         "runs": len(case_runs),
         "seeds": [each.case.seed for each in case_runs],
