@@ -14,7 +14,7 @@ may hold passwords.
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from .history import Tested
 
@@ -50,53 +50,10 @@ CHECKERS = (
     (rb":reads\s+[\[(]\[-?[0-9]", "counter-bounds"),
 )
 """Patterns in the results of Jepsen's checkers, and the equivalent models."""
-NODES = re.compile(rb"^[ {]:nodes\s+[\[(]([^\])]*)", re.MULTILINE)
-CONCURRENCY = re.compile(rb"^[ {]:concurrency\s+([0-9]{1,9})\b", re.MULTILINE)
-CLOCK_START = re.compile(rb"(\d\d):(\d\d):(\d\d)[,.](\d{3}).{0,200}Relative time begins now")
 
 
-class Cluster(NamedTuple):
-    """The nodes of a stored test. `began` is the second of the day from which its history counts."""
-
-    folder: Path
-    nodes: tuple[str, ...]
-    concurrency: int
-    began: float | None
-
-    def node_of(self, process: int) -> str:
-        """Return a process's node. Threads take the nodes in turn, and keep theirs after a crash."""
-        return self.nodes[process % self.concurrency % len(self.nodes)]
-
-    def logs(self) -> list[tuple[str, Path]]:
-        """Return each log with its node: Maelstrom's `node-logs/NODE.log`, and Jepsen's in `NODE/`."""
-        found = [(path.stem, path) for path in self.folder.glob("node-logs/*.log")]
-        for node in self.nodes:
-            found += [
-                (node, path)
-                for end in ("log", "out", "err")
-                for path in (self.folder / node).rglob(f"*{end}")
-            ]
-        inside = self.folder.resolve()
-        return sorted(
-            (node, log) for node, log in found if log.is_file() and log.resolve().is_relative_to(inside)
-        )
-
-
-def cluster_of(history: Path) -> Cluster | None:
-    """Return what the store around a history says about its nodes, or None if it lies in no store."""
-    folder = _folder_of(history)
-    if not history.name.startswith("history.") or not (log := _beginning(folder / "jepsen.log")):
-        return None
-    nodes, concurrency, start = NODES.search(log), CONCURRENCY.search(log), CLOCK_START.search(log)
-    return Cluster(
-        folder,
-        tuple(name.decode() for name in re.findall(rb"\w[\w.:-]{0,200}", nodes[1])) if nodes else (),
-        int(concurrency[1]) if concurrency else 0,
-        int(start[1]) * 3600 + int(start[2]) * 60 + int(start[3]) + int(start[4]) / 1000 if start else None,
-    )
-
-
-def _folder_of(history: Path) -> Path:
+def folder_of(history: Path) -> Path:
+    """Return the folder of the test to which a history belongs."""
     folder = history.absolute().parent
     return folder.parent.parent if folder.parent.name == "independent" else folder  # the history of one key
 
@@ -105,7 +62,7 @@ def tested(history: Path, functions: Collection[str]) -> Tested | None:
     """Return the test settings found in the store around a history, or None."""
     if not history.name.startswith("history."):
         return None
-    folder = _folder_of(history)
+    folder = folder_of(history)
     logs = {name: _beginning(folder / name) for name in ("jepsen.log", "test.jepsen")}
     workload, source = _maelstrom_workload(folder, logs["jepsen.log"])
     if set(functions) - BESIDE_TRANSACTIONS == {"txn"}:

@@ -87,7 +87,8 @@ def _common_anomaly(anomalies: Sequence[str]) -> str | None:
 def violation_of_flaw(flaw: Flaw, inference: Inference) -> Violation:
     """Return the violation of an anomaly that needs no cycle."""
     more = f" (the first of {flaw.times:,})" if flaw.times > 1 else ""
-    return _violation(flaw.anomaly, flaw.text + more, flaw.transactions, [], inference)
+    found = _violation(flaw.anomaly, flaw.text + more, flaw.transactions, [], inference)
+    return Violation(found.kind, found.summary, {**found.evidence, "times": flaw.times}) if more else found
 
 
 def _violation(

@@ -130,6 +130,11 @@ def _anomalies_of_gaps(
                 if name == MISSING:
                     anomaly = anomaly._replace(details={**(anomaly.details or {}), "lags": has_whole_copy})
                 anomalies[name, frozenset(elements)] = anomaly
+    absent = frozenset().union(*(elements for name, elements in anomalies if name == MISSING))
+    for (name, lacked), anomaly in anomalies.items():
+        if name == MISSING and lacked < absent:
+            total = f"In all, {len(absent):,} elements are missing on some node"
+            anomalies[name, lacked] = anomaly._replace(sentence=f"{anomaly.sentence}. {total}")
     return sorted(anomalies.values(), key=lambda each: each.name != LOST)
 
 

@@ -38,7 +38,7 @@ from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
 from ..spec.run_spec import RunSpec, is_quick, settled_at
 from ..support.internal_errors import OptionalSteps
-from ..support.log_lines import telling_lines
+from ..support.node_logs import logs_of_run
 from ..support.slow_steps import SlowStep, slow_step
 from ..support.typed_json import to_json
 from ..verdict import Cause, Requirement, Verdict, conclude
@@ -178,10 +178,7 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
     """Store what `shrink` has found out about a kind of violation, and bring the verdict up to date."""
     earlier = read_shrunk(directory)
     directory.write(SHRUNK, {"version": 1, "kinds": {**earlier, kind: found}})
-    # The remarks on a power cut name the harmful files, and need the history for that.
-    verdict = (
-        None if kind in earlier or found.get("harmful_files") is not None else verdict_if_current(directory)
-    )
+    verdict = None if kind in earlier else verdict_if_current(directory)
     if verdict is None:
         return judge_and_keep(directory)
 
@@ -190,8 +187,21 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
 
     checks = [replace(check, violations=[*map(amended, check.violations)]) for check in verdict.checks]
     verdict = replace(verdict, checks=checks)
+    if found.get("harmful_files") is not None:
+        verdict = _with_harmful_files(verdict, directory)
     directory.write("verdict.json", verdict.to_json())
     return verdict
+
+
+def _with_harmful_files(verdict: Verdict, directory: RunDirectory) -> Verdict:
+    """Say anew what the power cuts lost, now that the violations name the files that matter."""
+    outcome, context = read_record(directory, as_it_was=True).outcome, verdict.context or {}
+    strike = last_strike(outcome.faults, verdict.violations, _history(directory, None)) if outcome else None
+    if strike is None or "strike" not in context:
+        return verdict
+    outdated, current = " ".join(context["strike"]["lost"]), " ".join(strike["lost"])
+    remarks = [current if remark == outdated else remark for remark in verdict.remarks]
+    return replace(verdict, context={**context, "strike": strike}, remarks=[*filter(None, remarks)])
 
 
 def _replay_command(directory: RunDirectory, spec: RunSpec) -> str:
@@ -353,9 +363,9 @@ def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -
         evidence = dict(violation.evidence)
         if evidence.keys() >= {"errors", "time"}:
             since = evidence["time"] / SECOND - LOG_LEAD_SECONDS
-            for log in sorted(directory.nodes.glob("*/node.log")):
-                if lines := telling_lines(log, outcome.wall_clock or 0.0, since, LOG_LINES):
-                    evidence[f"log of {log.parent.name}"] = "\n".join(lines)
+            for log in logs_of_run(directory.path, outcome):
+                if lines := log.news_since(since, LOG_LINES):
+                    evidence[f"log of {log.node}"] = "\n".join(lines)
         violations.append(replace(violation, evidence=evidence))
     return replace(result, violations=violations) if violations else result
 

@@ -16,7 +16,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ..findings.crashes import cause_of
 from ..findings.fingerprint import SIGNATURE, blamed_in, grouped_shape, nearest
-from ..support.log_lines import kind_of
+from ..support.log_lines import WORD
 from .context import injection_times
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 SHRUNK = "shrunk.json"
 HEADLINE = "headline.json"
 """Names the shape of the violation that a run shall stand for, if that is not its first."""
-ERROR_WORDS = 4
+ERROR_WORDS, ERROR_CHARACTERS = 4, 1000
 """An error is known by its first words. Later ones often describe the request."""
 WRITES = ("write", "put", "append", "add", "cas", "delete")
 """Which of these made the value that a read should have seen is chance."""
@@ -126,8 +126,8 @@ def _crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
 
 def _shape(evidence: Mapping[str, Any]) -> str:
     if "errors" in evidence:
-        error = str(evidence["errors"]).partition("\n")[0].rpartition(" times: ")[2]
-        return " ".join([*evidence.get("refused", ()), *kind_of(error).split()[:ERROR_WORDS]])
+        error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]
+        return " ".join([*evidence.get("refused", ()), *WORD.findall(error[:ERROR_CHARACTERS])[:ERROR_WORDS]])
     operations = [*evidence.get("operations", ()), *evidence.get("cited_operations", ())]
     stuck = evidence.get("stuck", (evidence.get("cut") or {}).get("stuck"))
     blamed = [_outcome(operation) for operation in operations if operation["position"] == stuck]

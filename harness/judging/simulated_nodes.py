@@ -14,7 +14,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.histories.history import OK
 
 from .gather import attempt_of
-from .rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts, commonest_errors
+from .rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts, commonest_errors, errors_as_evidence
 from .rules.facts import Span
 from .rules.objections import seconds
 from .rules.service import has_lasted, most_at_once
@@ -90,7 +90,7 @@ def _violation(refusals: Sequence[Attempt]) -> Violation:
         "time": first.invoked,
         "nodes": [first.node],
         "refused": [first.kind],
-        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+        **errors_as_evidence(errors),
         "cited_operations": [
             {"position": attempt.position, "f": attempt.f, "says": str(attempt.error)}
             for attempt in (first, last)

@@ -234,6 +234,9 @@ def _ends(step: str, fault: str) -> bool:
     if step.startswith(("stop-", "reset-")):
         subject = step.partition("-")[2]
         return fault != step and not fault.startswith("check-") and fault.endswith(subject)
+    whom, _, verb = step.rpartition("-")
+    if whom:  # quorum-resume ends quorum-pause
+        return fault in (f"{whom}-{ended}" for ended in ENDED_BY.get(verb, ()))
     return fault.partition("-")[0] in ENDED_BY.get(step, ()) and (step != "stop" or fault == "start")
 
 

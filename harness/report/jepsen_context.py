@@ -11,18 +11,22 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_left
+from collections import defaultdict
 from dataclasses import replace
+from math import remainder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import REGISTERS
 from splitbrain.checkers.values import listed
+from splitbrain.histories.columns import column
 from splitbrain.histories.dialects.quoting import native_lines
 from splitbrain.histories.directories import files_of
-from splitbrain.histories.jepsen_store import Cluster, cluster_of
+from splitbrain.histories.jepsen_cluster import Cluster, cluster_of
 
 from ..judging.context import cut_in_words
 from ..judging.stale_reads import stale_reads
+from ..support.log_lines import DAY_SECONDS
 from .history_data import SECOND, fault_spans, origin_of
 
 if TYPE_CHECKING:
@@ -31,6 +35,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
 DERIVED = "The history names no nodes, so they are derived from the process numbers, as Jepsen assigns them."
+DATED = "The times are those at which jepsen.log has the operations."
 _NODE = re.compile(r':node [":]([\w.-]+)')
 _GRUDGE = re.compile(r'[":]([\w.-]+)"? (?:#\{|[\[(])([^})\]]*)')
 _FIELD = re.compile(r", :([\w?-]+) ")
@@ -45,6 +50,8 @@ def jepsen_context(
     files = files_of(source) if source.is_dir() else []
     file = files[0] if len(files) == 1 else source
     cluster = cluster_of(file)
+    dated = _with_logged_times(history, cluster) if cluster else None
+    history = dated or history
     lines = native_lines(
         replace(history, source=str(file)), [operation["position"] for operation in operations]
     )
@@ -54,10 +61,13 @@ def jepsen_context(
     for operation in operations:
         quoted = lines.get(operation["position"], [])
         node = next(iter(_NODE.findall(" ".join(reversed(quoted)))), operation["node"])
+        index = bisect_left(history.invoke, operation["position"])
         if cluster and derives:
-            node = cluster.node_of(history.process[bisect_left(history.invoke, operation["position"])])
+            node = cluster.node_of(history.process[index])
         says_more = cluster is not None or not fields <= USUAL_FIELDS
         placed.append({**({"quoted": quoted} if says_more else {}), **operation, "node": node})
+        if dated:
+            placed[-1] |= {"time": dated.time[index] / SECOND, "end_time": dated.end_time[index] / SECOND}
     faults = sorted(_faults(history, cluster.nodes if cluster else ()), key=lambda fault: fault["began"])
     context: dict[str, Any] = {"operations": placed, **({"faults": faults} if faults else {})}
     if cluster is None:
@@ -65,9 +75,43 @@ def jepsen_context(
     in_common = _in_common(history, faults, cluster if derives else None) if model in REGISTERS else ""
     return context | {
         "logs": [(node, str(path)) for node, path in cluster.logs()],
-        "wall_clock": cluster.began,
-        "remarks": [in_common, DERIVED * derives],
+        "wall_clock": _wall_clock(history, cluster),
+        "remarks": [in_common, DERIVED * derives, DATED * bool(dated)],
     }
+
+
+def _with_logged_times(history: History, cluster: Cluster) -> History | None:
+    """Give a history without times, such as `history.txt`, those of the log, if that has the same events."""
+    if not cluster.logged or history[0].time is not None:
+        return None
+    positions = defaultdict(list, nemesis=[line["position"] for line in history.nemesis])
+    for operation in history:
+        ends = (operation.invoke, operation.complete)
+        positions[str(operation.process)] += [end for end in ends if end is not None]
+    # An exception ends its process, and is logged in another form.
+    crashed = {str(operation.process) for operation in history if operation.status == "info"}
+    first, times = next(iter(cluster.logged.values()))[0], {}
+    for process, of_process in positions.items():
+        logged = cluster.logged.get(process, ())
+        if len(logged) != len(of_process) and (process not in crashed or len(logged) != len(of_process) - 1):
+            return None
+        for position, second in zip(of_process, logged, strict=False):
+            times[position] = round(remainder(second - first, DAY_SECONDS) * SECOND)
+    last = max(times.values())
+    return replace(
+        history,
+        time=column([times[position] for position in history.invoke]),
+        end_time=column([times.get(position, last) for position in history.complete]),
+        nemesis=tuple({**line, "time": times[line["position"]]} for line in history.nemesis),
+    )
+
+
+def _wall_clock(history: History, cluster: Cluster) -> float | None:
+    """Return when the history's clock began. Older logs tell it only by the time of the first operation."""
+    first = history[0]
+    if first.time is not None and (logged := cluster.logged.get(str(first.process))):
+        return logged[0] - (first.time - origin_of(history)) / SECOND
+    return cluster.began
 
 
 def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
@@ -79,6 +123,10 @@ def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
         first = bisect_left(positions, begin)
         span = history.nemesis[first : None if end is None else bisect_left(positions, end) + 1]
         steps = [line for line in span if line.get("f") == span[0].get("f")]
+        # A fault may hold until the step that ends it has completed.
+        following = history.nemesis[first + len(span) : first + len(span) + 1]
+        healed = next((line for line in following if line.get("f") == span[-1].get("f")), span[-1])
+        healing = 0 if end == begin else max(0, healed.get("time", 0) - span[-1].get("time", 0))
         # A fault may be started again, on other nodes, before it is stopped.
         starts = [began / 1e6 + (line.get("time", 0) - span[0]["time"]) / SECOND for line in steps[::2]]
         for number, start in enumerate(starts):
@@ -92,7 +140,7 @@ def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
                 "effect": cut_in_words(links) if links else ", ".join(hit),
                 "cut": sorted(map(list, links)),
                 "began": start,
-                "ended": None if ended is None else ended / 1e6,
+                "ended": None if ended is None else ended / 1e6 + healing / SECOND,
             }
 
 

@@ -6,7 +6,11 @@ taken from a log's first such line, which was written within minutes of the run'
 
 from __future__ import annotations
 
+import gzip
+import io
 import re
+import zlib
+from contextlib import suppress
 from itertools import chain
 from typing import TYPE_CHECKING, BinaryIO
 
@@ -20,9 +24,14 @@ MOST_WORDS = 20
 MAX_LINE_CHARACTERS = 300
 BLOCK_BYTES, SAMPLE_BYTES = 256 * 1024, 2048
 BLOCKS_NEAR = 3
+MAX_UNPACKED_BYTES = 64 << 20
 DAY_SECONDS, ZONE_STEP_SECONDS = 86_400, 900
 WORD = re.compile(r"(?<![\w.-])(?:[A-Za-z][a-z]+|[A-Z]{2,})(?![\w-])")
 """A plain word. What has digits or mixed case is a time, an address, a number or a generated name."""
+_WORD_OR_NAME = re.compile(
+    rf"{WORD.pattern}|(?<![\w.-])(?:[a-z]+(?:_[a-z]+)+|[A-Z]+(?:_[A-Z]+)+|(?:[A-Z][a-z]{{2,}})+)(?![\w-])"
+)
+"""Also a name that consists of words, such as `election_won` or `RequestVote`."""
 _TIME_OF_DAY = re.compile(r"^.{0,60}?(?<![\d:])(\d\d?):(\d\d):(\d\d(?:[.,]\d+)?)")
 COMPLAINT = re.compile(
     r"err|fatal|panic|fail|corrupt|can(no|')t|could not|unable|invalid|missing|\bno\b.*\bfound|not found",
@@ -32,7 +41,7 @@ COMPLAINT = re.compile(
 
 def kind_of(text: str) -> str:
     """Return a line of a log, or an error, without what differs from one occurrence to the next."""
-    return " ".join(WORD.findall(text[:1000])[:MOST_WORDS])
+    return " ".join(_WORD_OR_NAME.findall(text[:1000])[:MOST_WORDS])
 
 
 def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, str]]:
@@ -49,14 +58,26 @@ def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, st
         yield time, line
 
 
+def open_log(log: Path) -> BinaryIO:
+    """Open a log. A compressed one is unpacked up to `MAX_UNPACKED_BYTES`, or up to where it is damaged."""
+    if log.suffix != ".gz":
+        return log.open("rb")
+    unpacked = io.BytesIO()
+    with suppress(EOFError, gzip.BadGzipFile, zlib.error), gzip.open(log) as file:
+        while unpacked.tell() < MAX_UNPACKED_BYTES and (block := file.read1(BLOCK_BYTES)):
+            unpacked.write(block)
+    unpacked.seek(0)
+    return unpacked
+
+
 def lines_near(log: Path, began: float, moment: float) -> Iterator[str]:
     """Yield the lines at the start of a log, in about a megabyte on each side of a moment, and at its end.
 
     Of each block in between, only the first lines are read. They tell where the moment lies, keep `timed` on
     the right day, and show what is routine.
     """
-    with log.open("rb") as file:
-        blocks = range(-(-log.stat().st_size // BLOCK_BYTES))
+    with open_log(log) as file:
+        blocks = range(-(-file.seek(0, io.SEEK_END) // BLOCK_BYTES))
         samples = [_lines_from(file, block, SAMPLE_BYTES) for block in blocks]
         places = (block for block in blocks for _ in samples[block])
         times = zip(places, timed(chain(*samples), began), strict=True)
@@ -77,28 +98,3 @@ def _lines_from(file: BinaryIO, block: int, length: int) -> list[str]:
     if data and not data.endswith(b"\n"):
         data += file.readline(BLOCK_BYTES)
     return [line.decode("utf-8", "replace") for line in data.splitlines()]
-
-
-def telling_lines(log: Path, began: float, since: float, most: int) -> list[str]:
-    """Return the lines of a log that best say what went wrong from a second of the run on, in their order.
-
-    Each kind of line counts once. Complaints come first, and of these the kinds that the log never had
-    before. Routine is left out: a kind that it had before, unless it is a complaint and no mere warning. A
-    log without times is taken from its end. Of a large log only a part is read (`lines_near`).
-    """
-    earlier: set[str] = set()
-    later: dict[str, str] = {}
-    lines = list(timed(lines_near(log, began, since), began))
-    has_times = bool(lines) and lines[-1][0] is not None
-    for time, line in lines:
-        if has_times and (time is None or time < since):
-            earlier.add(kind_of(line))
-        elif line.strip():
-            later.setdefault(kind_of(line), line.rstrip()[:MAX_LINE_CHARACTERS])
-    kinds = [
-        kind
-        for kind, line in (later.items() if has_times else reversed(later.items()))
-        if kind not in earlier or (COMPLAINT.search(line) and "warn" not in line.lower())
-    ]
-    best = sorted(kinds, key=lambda kind: (not COMPLAINT.search(later[kind]), kind in earlier))[:most]
-    return [line for kind, line in later.items() if kind in best]

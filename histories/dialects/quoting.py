@@ -79,7 +79,7 @@ def quoted_in_any_format(history: History, positions: Sequence[int]) -> list[str
 
 def native_lines(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
     """Return the numbered lines of each operation's invocation and completion, in a native format."""
-    if history.lines is None or history.format not in OF_LINES:
+    if history.lines is None or history.format not in (*OF_LINES, "jepsen-log"):
         return {}
     numbers = {}
     for position in positions:

@@ -46,6 +46,7 @@ def test_a_node_that_never_serves_again_is_named_although_others_serve():
         "nodes": ["n2"],
         "refused": [],
         "errors": "120 times: refused",
+        "commonest_error": "refused",
     }
 
 

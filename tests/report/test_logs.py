@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from splitbrain.report.logs import NodeLog
-from splitbrain.support.log_lines import lines_near, telling_lines
+from splitbrain.support.log_lines import kind_of, lines_near
+from splitbrain.support.node_logs import NodeLog
 
 BEGAN = datetime(2026, 3, 1, 23, 59, 58, tzinfo=UTC).timestamp()
 
@@ -41,7 +41,7 @@ def test_an_excerpt_for_a_finding_leaves_out_what_the_server_always_logs(tmp_pat
     start = ["WARNING a background save may fail", "Loading the snapshot", "No configuration found"]
     lines = [f"23:59:59 {line}" for line in start] + [f"00:00:05 {line}" for line in (*start, "Joined alone")]
     (tmp_path / "node.log").write_text("\n".join(lines))
-    assert telling_lines(tmp_path / "node.log", BEGAN, 5.0, 8) == lines[-2:]
+    assert NodeLog("n1", tmp_path / "node.log", BEGAN).news_since(5.0, 8) == lines[-2:]
 
 
 def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
@@ -55,4 +55,9 @@ def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
     assert len(near) < len(lines) / 5
     assert near[near.index(lines[48_000]) :][:4000] == lines[48_000:52_000]
     assert near[-1] == lines[-1]
-    assert [line[9:20] for line in telling_lines(log, BEGAN, 100_000, 3)] == ["fatal error"]
+    assert [line[9:20] for line in NodeLog("n1", log, BEGAN).news_since(100_000, 3)] == ["fatal error"]
+
+
+@pytest.mark.parametrize("name", ["election_won", "NOT_LEADER", "RequestVote"])
+def test_the_kind_of_a_structured_line_has_its_message(name):
+    assert kind_of(f'{{"msg": "{name}", "id": "req_7f3a"}}') == f"msg {name} id"

@@ -9,9 +9,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from splitbrain.judging.judge import keep_shrunk
 from splitbrain.report.verdict import render_verdict, with_witness
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.shrink.folders import exits_again, fails_again
+from splitbrain.store.directory import RunDirectory
 from tests.servers.test_runs import splitbrain
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -100,7 +102,7 @@ def test_a_file_may_run_another_system_when_it_is_loaded(tmp_path):
     assert (tmp_path / "other/kv/latest/verdict.json").exists()
 
 
-def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(tmp_path):
+def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(tmp_path, monkeypatch):
     verdict = run(tmp_path, "RenamesUnsynced", *["power-cut"] * 6)
     assert verdict["reason"].startswith("n1 exited unexpectedly (exit status 1): node.conf is empty")
     lost = verdict["context"]["strike"]["lost"][0]
@@ -112,6 +114,12 @@ def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(t
     untried = (tmp_path / "untried/issue.md").read_text()
     assert untried.startswith("# store: node.conf is empty, in a test with power-cut\n")
     assert not (tmp_path / "untried/n1").exists()
+    directory = RunDirectory(tmp_path / verdict["run"])
+    monkeypatch.delattr("splitbrain.judging.judge.judge_and_keep")
+    amended = keep_shrunk(directory, "CRASH", {"harmful_files": ["node.conf"]})
+    judged = json.loads(splitbrain("check", verdict["run"], "--json", folder=tmp_path).stdout)
+    assert amended.context["strike"] == judged["context"]["strike"] != verdict["context"]["strike"]
+    assert " ".join(judged["context"]["strike"]["lost"]) in amended.remarks
 
 
 @pytest.mark.nightly

@@ -7,6 +7,7 @@ import pytest
 
 from splitbrain.faults.trials import Trial, TrialCall
 from splitbrain.plugins.libraries import library_versions
+from splitbrain.support.node_logs import NodeLog
 from splitbrain.sweep.report.race import brief, race_of, render_race, shorten_step
 from splitbrain.sweep.report.summary import render_sweep
 from splitbrain.sweep.report.trial_logs import lines_of_trial
@@ -106,7 +107,7 @@ def test_the_lines_of_a_trial_name_its_key_or_have_its_time(tmp_path):
     (tmp_path / "node.log").write_text("\n".join(lines))
     trials = [Trial(operation=TrialCall("order", f"order-70000{number}")) for number in (1, 2)]
     record = TrialRecord(began=5 * 10**9, ended=6 * 10**9)
-    assert lines_of_trial(tmp_path / "node.log", 0.0, trials[1], record, trials) == lines[2:5]
+    assert lines_of_trial(NodeLog("n1", tmp_path / "node.log", 0.0), trials[1], record, trials) == lines[2:5]
 
 
 def test_libraries_are_those_that_the_files_import_and_what_they_require(tmp_path):

@@ -153,9 +153,11 @@ class WitnessEvidence:
         writes = [call for call in recent if not kinds.observer[calls.kinds[call]]]
         earlier = [call for call in writes if calls.returns[call] < began]
         # A write that timed out long ago overlaps everything after it, so the latest come first.
-        says = dict.fromkeys(
-            [call for call in writes if calls.returns[call] > began][:MAX_CONCURRENT_WRITES], "concurrent"
-        )
+        overlapping = [call for call in writes if calls.returns[call] > began][:MAX_CONCURRENT_WRITES]
+        says = {
+            call: "outcome unknown" if calls.returns[call] == FOREVER else "concurrent"
+            for call in overlapping
+        }
         says |= {max(earlier, key=calls.returns.__getitem__): "the latest write"} if earlier else {}
         wanted = self._history[self._calls.indices[stuck]].result
         for call in recent:

@@ -144,7 +144,7 @@ def _replayed(operations: dict[int, Operation], order: Sequence[int], model: Mod
 
 
 def _why(operation: Operation, state: Any, others: Sequence[Operation]) -> str:
-    """Say why a step is illegal in a state, and name a failed write of the value that it found."""
+    """Say why a step is illegal in a state, and whether the last write of the value that it found failed."""
     is_cas = operation.f == "cas" and isinstance(operation.value, list | tuple)
     if is_cas and not operation.applied:
         return f"it compared unequal, but the value is {show(state)}"
@@ -153,11 +153,18 @@ def _why(operation: Operation, state: Any, others: Sequence[Operation]) -> str:
         return f"it can't{returned or ' succeed'} in the state {show(state)}"
     found = operation.value[0] if is_cas else operation.result
     why = f"it found {show(found)}, but the value is {show(state)}"
-    for other in others:
+    for other in sorted(others, key=lambda other: -other.invoke):
         written = (
             other.value[-1] if other.f == "cas" and isinstance(other.value, list | tuple) else other.value
         )
-        if found is not None and (other.status == "fail" or not other.applied) and same(written, found):
+        if (
+            found is not None
+            and other.f not in ("read", "get")
+            and other.invoke < (operation.complete or 0)
+            and same(written, found)
+        ):
+            if other.status != "fail" and other.applied:
+                break
             how = "failed" if other.status == "fail" else "compared unequal"
             write = f"The {other.f} of {show(found)} ({other.by}, {other.place})"
             return f"{why}. {write} {how}, so it wrote nothing"

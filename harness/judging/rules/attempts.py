@@ -20,7 +20,7 @@ from ...support.log_lines import kind_of
 from .thresholds import PROMPT, SIGNIFICANCE_LEVEL
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 FOREVER = 2**63 - 1
 ERRORS_SHOWN = 3
@@ -260,3 +260,11 @@ def commonest_errors(errors: Iterable[Any], limit: int | None = ERRORS_SHOWN) ->
         examples.setdefault(kind_of(text), text)
         kinds[kind_of(text)] += count
     return [(examples[kind], count) for kind, count in kinds.most_common(limit)]
+
+
+def errors_as_evidence(errors: Sequence[tuple[str, int]]) -> dict[str, str]:
+    """Return the fields of a violation for its `commonest_errors`."""
+    return {
+        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+        "commonest_error": errors[0][0] if errors else "",
+    }

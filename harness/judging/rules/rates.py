@@ -33,7 +33,7 @@ from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
 
 from ...verdict import Aside, Cause
-from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors
+from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors, errors_as_evidence
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -260,7 +260,7 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         "time": failures[0].invoked,
         "nodes": sorted({attempt.node for attempt in failures}),
         "refused": sorted({attempt.kind for attempt in failures}),
-        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+        **errors_as_evidence(errors),
     }
     return unless(_excuse(facts, worst), Violation("LIVE", summary, evidence))
 

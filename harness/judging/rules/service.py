@@ -19,7 +19,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.topology import Up
 
 from ...verdict import Cause
-from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors
+from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import HEALTH, Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -260,7 +260,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         "time": max(stopped, min(at_node[0].ended for at_node in failures)),
         "nodes": nodes,
         "refused": [] if is_silent else kinds,
-        "errors": "\n".join(f"{count:,} times: {error}" for error, count in errors),
+        **errors_as_evidence(errors),
     }
     excuse = excuse_for_errors(refusals) or excuse_for_silence(
         facts, stopped, () if worst.is_total else nodes, refusals

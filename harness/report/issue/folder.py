@@ -38,6 +38,7 @@ from ...store.directory import RunDirectory
 from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
+from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
@@ -229,10 +230,9 @@ def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: Mapping[str, A
     """Return what each node logged during the run's trial, if it had one."""
     if not (race := race_of(verdict.get("context"))):
         return {}
-    began, trials = (record.outcome and record.outcome.wall_clock) or 0.0, record.spec.plan.trials or ()
+    logs = logs_of_run(run.path, record.outcome) if record.outcome else []
     return {
-        log.parent.name: lines_of_trial(log, began, race.trial, race.record, trials)
-        for log in sorted(run.nodes.glob("*/node.log"))
+        log.node: lines_of_trial(log, race.trial, race.record, record.spec.plan.trials or ()) for log in logs
     }
 
 

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History, Operation
 
-SECONDS = 3.0
+SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
 STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
 MAX_ROUNDS = 50
 MAX_LOST_ROWS = 200
@@ -128,7 +128,7 @@ class Anomalies(NamedTuple):
     """The violations that the verdict lacks, if they share no transaction with an earlier one."""
 
 
-def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | None:
+def anomalies_of(verdict: Mapping[str, Any], history: History, seconds: float = SECONDS) -> Anomalies | None:
     """Count the anomalies of transactions that share no transaction.
 
     The checker shows one cycle of each class. So forget what the transactions of each witness have read,
@@ -142,7 +142,8 @@ def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | No
     holds, level, model = found[0]["holds"], verdict["checks"][0]["checker"], _model(verdict)
     counts: Counter[str] = Counter()
     further: list[Mapping[str, Any]] = []
-    budget, forgotten = Budget(SECONDS), set[int]()
+    totals = Counter[str]({evidence["anomaly"]: evidence.get("times", 1) for evidence in found})
+    budget, forgotten = Budget(seconds), set[int]()
     for _ in range(MAX_ROUNDS):
         fresh = set[int]()
         for each in found:
@@ -157,7 +158,7 @@ def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | No
         if result.valid is not False:
             return Anomalies(
                 holds,
-                _named(counts),
+                _named(counts | totals),
                 result.valid is True or forgotten.issuperset(range(len(history))),
                 further,
             )
@@ -166,9 +167,10 @@ def anomalies_of(verdict: Mapping[str, Any], history: History) -> Anomalies | No
         further += [
             violation.to_json()
             for violation in result.violations
-            if altered.isdisjoint(operation["position"] for operation in violation.evidence["operations"])
+            if "times" not in violation.evidence  # that would count only what has not been forgotten
+            and altered.isdisjoint(operation["position"] for operation in violation.evidence["operations"])
         ]
-    return Anomalies(holds, _named(counts), is_all=False, further=further)
+    return Anomalies(holds, _named(counts | totals), is_all=False, further=further)
 
 
 def _named(counts: Counter[str]) -> list[tuple[str, int]]:

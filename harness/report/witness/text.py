@@ -12,6 +12,7 @@ don't fit into the bars stand beside them and are wrapped, never cut.
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..text import DEFAULT_WIDTH, GAP, clock, plural, shorten, wrap
@@ -91,7 +92,10 @@ def _render(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) 
 
 def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -> Iterator[str]:
     every = [*witness.operations, *witness.cited]
-    kept = sorted(every, key=lambda each: each.blamed)[-(limits.events or len(every)) :]
+    # What began after the wrong answer only completes the proof, so it is left out first, from its end.
+    answered = (witness.blamed and witness.blamed.complete) or inf
+    kept = sorted(every, key=lambda event: (event.blamed, min(0, answered - (event.position or 0))))
+    kept = kept[-(limits.events or len(every)) :]
     events = [each for each in every if each in kept]
     if not events:
         return

@@ -18,6 +18,7 @@ from splitbrain.backends.hosts.ssh import reach
 from splitbrain.main import main
 from tests.backends.hosts.machines import USERS
 from tests.backends.hosts.whole_runs import BRIEFLY
+from tests.servers.test_runs import variant
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -220,6 +221,17 @@ def test_a_cluster_is_left_running_until_it_is_ended_and_a_failed_run_keeps_its_
     assert process.returncode == 1
     assert any(file.stat().st_size for file in runs.folder.glob("store/kv/latest/nodes/n1/data/*"))
     assert not any(machines.folder.glob("h*/var/tmp/*/splitbrain-run-*"))
+
+
+def test_a_failed_run_keeps_the_data_of_a_faulty_disk_and_the_times_of_its_log(equipped_machine, runs):
+    start = "start = lambda self, node: ['sh', '-c', 'echo up | tee mark; sync mark .; exec \"$@\"', '-', "
+    system = variant(runs.folder, f"{start}*Toy.start(self, node)]; read = lambda *_: -5")
+    plan = runs.plan({"fault": "power-cut"}, lasts=0.3)
+    verdict = runs.verdict(system, plan, "--rate=20", *equipped_machine.options("root"))
+    assert (verdict["valid"], runs.effects()) == (False, {"power-cut": True})
+    assert runs.stored("nodes/n1/data/mark") == "up\n"
+    assert runs.stored("nodes/n1/node.log").count("up\n") == 2
+    assert runs.stored("nodes/n1/node.times").count("\n") >= 2
 
 
 @pytest.mark.nightly
