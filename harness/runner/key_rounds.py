@@ -125,6 +125,11 @@ class KeyRounds:
                 visit_keys(keys, visits, concurrency=interpreter.concurrency, nodes=nodes, new_keys=new_keys),
                 lambda: visits.last_progress,
             )
+            if facts.is_safety_only and (left := visits.take_given_up()):
+                # Nobody waits for a system that owes no service. But our own clients may have kept each
+                # other from being served, so each node is asked once more by a single client.
+                clients = min(nodes, interpreter.concurrency)
+                self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:

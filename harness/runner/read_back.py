@@ -46,6 +46,13 @@ class Round:
     served: set[str] = field(default_factory=set)
     last_progress: int = 0
     """When a client was last served a key other than its control."""
+    given_up: dict[str, Any] = field(default_factory=dict)
+    """The keys that some client was refused or never got to, by their `repr`."""
+
+    def take_given_up(self) -> list[Any]:
+        """Return those keys, and forget them."""
+        keys, self.given_up = list(self.given_up.values()), {}
+        return keys
 
     def is_settled(self, key: Any) -> bool:
         """Return whether no further node has to serve a key."""
@@ -62,8 +69,9 @@ class Visitor:
     def visit(self, keys: Sequence[Any]) -> Script[None]:
         """Try each key until it is served, the last first, or give up."""
         failing: list[Any] = []
-        was_refused = False
-        for key in reversed(keys):
+        untried, was_refused = list(keys), False
+        while untried:
+            key = untried.pop()
             if was_refused and self._round.is_settled(key):
                 continue  # a refusal may cost a whole timeout
             if not (yield from self._try(key)):
@@ -72,8 +80,10 @@ class Visitor:
             if len(failing) == MAX_FAILING_KEYS:
                 failing = yield from self._insist(failing)
                 if failing:
-                    return
-        yield from self._insist(failing)
+                    break
+        else:
+            failing = yield from self._insist(failing)
+        self._round.given_up |= {repr(key): key for key in (*untried, *failing)}
 
     def _try(self, key: Any, pause: int = 0) -> Script[bool]:
         done = yield self._round.operation(key), self._now + pause

@@ -122,6 +122,8 @@ class RealRun:
             self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
         phases.drain()
         self._record(final=self._now())
+        if self._spec.plan.safety_only:  # its clients were impatient on purpose, but now they need answers
+            phases.interpreter.timeout = max(phases.interpreter.timeout, self._facts().recovery)
         self._skip_until_ready()
         if self._last_look or (not self._ending.stuck and _has_one_serving_leader(self._facts())):
             self._workload.expects_refusals = True
@@ -253,11 +255,17 @@ class RealRun:
         self._record(left_out=pacer.kinds_left_out)
 
     def _heal(self) -> None:
+        """End all faults. If that is slow, a harsh load pauses: a new member may never catch up with it."""
+        interpreter, late = self._phases.interpreter, self._now() + SETTLE
+
         def meanwhile(now: int) -> None:
+            if self._spec.plan.safety_only and now > late:
+                interpreter.is_held = True
             if not self._watch(now) and not self._phases.cut_short:
                 self._idle.during_fault()
 
         self._phases.heal(HEAL_TIMEOUT_NS + restart_allowance(self._phases.backend), meanwhile)
+        interpreter.is_held = False
         self._idle.stop()
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
