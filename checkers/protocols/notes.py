@@ -42,7 +42,10 @@ def load_notes(
         return {}
     origins = origins or {}
     folders = [folder for folder in sorted(nodes.iterdir()) if folder.is_dir()]
-    return {node.name: read_notes(node.name, _file(node), origins.get(node.name, origin)) for node in folders}
+    reader = _Reader()
+    return {
+        node.name: reader.read(node.name, _file(node), origins.get(node.name, origin)) for node in folders
+    }
 
 
 def _file(node: Path) -> Path:
@@ -57,27 +60,65 @@ def read_notes(node: str, path: Path, origin: int = 0) -> list[NodeNote]:
     Raises:
         OSError: the file exists and can't be read.
     """
-    try:
-        with path.open("rb") as file:
-            whole = takewhile(lambda line: line.endswith(b"\n"), file)
-            return [_note(node, number, line[:-1], origin) for number, line in enumerate(whole)]
-    except FileNotFoundError:
-        return []
+    return _Reader().read(node, path, origin)
+
+
+class _Line(msgspec.Struct, gc=False):
+    """A well-formed line, whose fields are not parsed yet."""
+
+    time: int
+    kind: str
+    fields: msgspec.Raw
+    again: bool = False
+    margin: int = 0
+
+
+class _Reader:
+    """Keeps equal parts of notes only once. An hour has millions, and replicas mostly note the same."""
+
+    def __init__(self) -> None:
+        self._decode = msgspec.json.Decoder(_Line).decode
+        self._decode_fields = msgspec.json.Decoder(dict).decode
+        self._fields: dict[bytes, Mapping[str, Any]] = {}
+        self._time = 0
+
+    def read(self, node: str, path: Path, origin: int) -> list[NodeNote]:
+        try:
+            with path.open("rb") as file:
+                whole = takewhile(lambda line: line.endswith(b"\n"), file)
+                return [self._note(node, number, line, origin) for number, line in enumerate(whole)]
+        except FileNotFoundError:
+            return []
+
+    def _note(self, node: str, number: int, text: bytes, origin: int) -> NodeNote:
+        try:
+            line = self._decode(text)
+            fields = self._shared(bytes(line.fields))
+        except (msgspec.DecodeError, ValueError, RecursionError):
+            return _odd_note(node, number, text[:-1], origin)
+        if line.time - origin != self._time:  # the notes of one step share their time
+            self._time = line.time - origin
+        return NodeNote(node, number, self._time, intern(line.kind), fields, line.again, line.margin)
+
+    def _shared(self, text: bytes) -> Mapping[str, Any]:
+        if (fields := self._fields.get(text)) is None:
+            fields = self._fields[text] = {
+                intern(name): intern(value) if type(value) is str else value
+                for name, value in self._decode_fields(text).items()
+            }
+        return fields
 
 
 def _parsed(line: bytes) -> Any:
     """Return the JSON value of a line, or None."""
-    try:
-        return msgspec.json.decode(line)
-    except (msgspec.DecodeError, ValueError, RecursionError):
-        pass
     try:
         return json.loads(line)  # several times slower, but it also takes NaN and lone surrogates
     except (ValueError, RecursionError):
         return None
 
 
-def _note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
+def _odd_note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
+    """Read a line that msgspec has refused."""
     content = _parsed(line)
     if isinstance(content, dict):
         time, kind, fields = content.get("time"), content.get("kind"), content.get("fields")

@@ -55,3 +55,11 @@ def test_a_node_that_never_noted_anything_is_listed(tmp_path):
 
 def test_a_directory_without_nodes_has_no_notes(tmp_path):
     assert load_notes(tmp_path) == {}
+
+
+def test_fields_are_shared_only_if_they_are_written_alike(tmp_path):
+    for node, value in (("n1", b"1"), ("n2", b"1"), ("n3", b"true"), ("n4", b"NaN")):
+        write(tmp_path / f"nodes/{node}/notes.jsonl", b'{"time":5,"kind":"a","fields":{"v":%s}}\n' % value)
+    fields = [note.fields for (note,) in load_notes(tmp_path).values()]
+    assert fields[0] is fields[1]
+    assert [repr(of_node["v"]) for of_node in fields] == ["1", "1", "True", "nan"]
