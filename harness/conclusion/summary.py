@@ -18,6 +18,7 @@ from .doubts import doubts_about
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from ..store.run_journals import RunResult
     from .tally import Tally
 
 
@@ -133,6 +134,15 @@ def about_cleared_outages(tally: Tally) -> str:
     if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
         told += f" The run with seed {others[0].seed} had an outage that nothing explains."
     return told
+
+
+def about_longest_outage(runs: Iterable[RunResult]) -> str:
+    """Name the longest outage that was excused in a run that passed, or return ""."""
+    outages = [(*run.excused_outage, run.seed) for run in runs if run.excused_outage]
+    if not outages:
+        return ""
+    _, sentence, seed = max(outages)
+    return f"In the run with seed {seed}: {sentence}"
 
 
 def unrepeated_crash(tally: Tally) -> str:

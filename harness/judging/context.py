@@ -13,6 +13,7 @@ of a verdict's JSON. Times are seconds since the run began.
     notes         those in the evidence: `node`, `line`, `time`
     size          a sentence, if a search changed the number of nodes
     outage        if a real run leaves an outage unproved: `during`, the groups of faults under which it was
+    excused       the longest outage of a run that passed: its `seconds`, and a `sentence` with the reason
     busy          how the machine of a real run was too busy, if it was
     mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """

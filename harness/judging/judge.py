@@ -49,6 +49,7 @@ from .gather import history_of_workload, stored_facts
 from .measurements import measure, parse_requirements
 from .outage_context import outage_context
 from .remarks.disk_faults import last_strike
+from .remarks.excused_outages import excused_outage
 from .remarks.final_reads import unless_one_node_was_read
 from .remarks.hints import other_size
 from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
@@ -113,6 +114,9 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     ended = why_cut_short(directory, record, results)
     draft.gates += gates_of_run(damaged, record, outcome, results, ended)
     draft.context |= _context(run, judgement, draft.violations, optional)
+    passes = all(result.valid is True for result in results) and all(gate.held for gate in draft.gates)
+    if passes and (excused := optional.take("The longest outage", lambda: excused_outage(judgement.facts))):
+        draft.context["excused"] = excused
     return conclude(
         results,
         gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],

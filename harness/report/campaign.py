@@ -140,9 +140,10 @@ def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
 
 
 def left_out(summary: Mapping[str, Any]) -> Iterator[str]:
-    """Say what the real tests did not test, and tell of the outages that did not come back."""
+    """Say what the real tests did not test, and tell of the outages that did not count."""
     for test in summary["tests"]:
-        for sentence in filter(None, [test.get("alarm"), not_tested_in_words(test.get("not_tested", {}))]):
+        not_tested = not_tested_in_words(test.get("not_tested", {}))
+        for sentence in filter(None, [test.get("alarm"), not_tested, test.get("longest_outage")]):
             yield f"{what(test)}. {sentence}"
     if outages := summary.get("cleared_outages"):
         yield (

@@ -128,6 +128,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The faults that were seen to take effect in a real run of a search."""
     alarm: str = ""
     """Its remarks that the verdict on many runs has to repeat, as on two leaders in one term."""
+    excused_outage: tuple[float, str] | None = None
+    """The seconds of the longest outage of a real run that passed, and a sentence on why it was excused."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:
@@ -144,7 +146,9 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
             )
         word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         causes = set(verdict.get("causes", ()))
-        if word == "unknown" and "outage" in (verdict.get("context") or {}):
+        context = verdict.get("context") or {}
+        excused = context.get("excused")
+        if word == "unknown" and "outage" in context:
             causes.add("did-not-serve")  # the verdict names only what has excused it
         return replace(
             self,
@@ -154,6 +158,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
             reason="" if word == "valid" else verdict["reason"],
             causes=tuple(sorted(causes)),
             under_faults=_seconds_under_faults(verdict),
+            excused_outage=(excused["seconds"], excused["sentence"]) if excused else None,
         )
 
 

@@ -4,10 +4,12 @@ import json
 
 import pytest
 
+from splitbrain.conclusion.summary import about_longest_outage
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.judging.administration import check_administration
 from splitbrain.judging.log_growth import check_log_growth
 from splitbrain.main import main
+from splitbrain.store.run_journals import RunResult
 from splitbrain.systems import Role
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
@@ -75,6 +77,13 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     verdict = simulated(tmp_path, capsys, "raft", cut)
     assert verdict["valid"] is True
     assert "excused because clients could not reach" in " ".join(verdict["remarks"])
+
+    # A search names the longest of its runs' outages.
+    shorter = RunResult(system="raft", started="", seed=2, excused_outage=(4.0, "It was short."))
+    named = about_longest_outage(
+        [RunResult(system="raft", started="", seed=1).with_verdict(verdict), shorter]
+    )
+    assert named.removeprefix("In the run with seed 1: ") in verdict["remarks"]
 
 
 @pytest.mark.slow

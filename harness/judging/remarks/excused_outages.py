@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
 from ..rules.facts import Span
@@ -20,15 +21,17 @@ if TYPE_CHECKING:
     from ..rules.facts import Facts
 
 
-def remarks_on_excused_outages(facts: Facts) -> list[str]:
-    """Return a remark if clients asked in vain for longer than the system claims to need for a recovery."""
+def excused_outage(facts: Facts) -> dict[str, Any] | None:
+    """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
     outage = _longest_outage(facts) if facts.had_faults else None
     if outage is None:
-        return []
-    lasted = (
-        f"The longest outage lasted {seconds(outage.end - outage.start)}, from {seconds(outage.start)} on."
-    )
-    return [f"{lasted} It was excused because {_reason(facts, outage)}."]
+        return None
+    length = outage.end - outage.start
+    return {
+        "seconds": round(length / SECOND, 3),
+        "sentence": f"The longest outage lasted {seconds(length)}, from {seconds(outage.start)} on. "
+        f"It was excused because {_reason(facts, outage)}.",
+    }
 
 
 def _longest_outage(facts: Facts) -> Span | None:
@@ -49,6 +52,8 @@ def _longest_outage(facts: Facts) -> Span | None:
 
 def _reason(facts: Facts, outage: Span) -> str:
     """Say what kept the system from owing service in the greatest part of an outage."""
+    if facts.is_safety_only:
+        return "the run tested only safety, under a load or settings that the system need not keep up with"
     system, faults = facts.system, [*facts.faults, *absences(facts)]
     during = [
         part for part in stretches(faults, outage.end, facts.members, system) if part.end > outage.start

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
 from .disk_faults import remarks_on_exits, remarks_on_strikes
-from .excused_outages import remarks_on_excused_outages
 from .hints import hints_for_the_author, remarks_on_errors
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
@@ -25,7 +24,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
     """Return all remarks, those that matter most first."""
     outcome, history, notes, violations = run.outcome, run.history, run.notes, draft.violations
     members = judgement.facts.members
-    passes = all(result.valid is True for result in draft.results) and all(gate.held for gate in draft.gates)
+    excused = draft.context.get("excused")
     sources: list[Callable[[], Iterable[str]]] = [
         # What may be a bug although no check says so, or may have done harm.
         lambda: remarks_on_elections(run.resolved.system, members, notes, violations),
@@ -42,7 +41,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: hints_for_the_author(history, notes),
         lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
         # What was left out, or excused.
-        lambda: remarks_on_excused_outages(judgement.facts) if passes else (),
+        lambda: [excused["sentence"]] if excused else (),
         lambda: remarks_on_shared_hosts(run.resolved.cluster(run.spec).shared_hosts),
         lambda: remarks_on_events(notes),
         lambda: judgement.remarks,

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
-from ...conclusion.summary import Summary, about_known, conclude_runs
+from ...conclusion.summary import Summary, about_known, about_longest_outage, conclude_runs
 from ...conclusion.tally import by_reason
 from ...faults.base import not_promised
 from ...findings.titles import best_title
@@ -53,8 +53,10 @@ def verdict_of(
         bool(run.findings) and all(is_known(found.id) for found in run.findings) for run in progress.case_runs
     )
     remark = f"{about_known(known)} {not_promised(space.system, space.faults)}".strip()
+    summary = _conclude(space, progress)
+    outage = about_longest_outage(run.result for run in progress.case_runs) if summary.valid is True else ""
     return {
-        **_conclude(space, progress).to_json(remark),
+        **summary.to_json(remark),
         "system": space.fixed.system,
         "on": space.fixed.on,
         "bugs": list(space.fixed.bugs),
@@ -68,7 +70,11 @@ def verdict_of(
             for name in sorted(progress.findings, key=is_known)
         ],
         "suspicions": [_suspicion(each, progress) for each in progress.tally.suspicions.values()],
-        "remarks": [*_first_alarm(progress), *filter(None, [progress.stuck]), *progress.optional.remarks],
+        "remarks": [
+            *_first_alarm(progress),
+            *filter(None, [progress.stuck, outage]),
+            *progress.optional.remarks,
+        ],
         "undecided": {
             "runs": len(undecided),
             "seeds": [
