@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
@@ -35,7 +36,7 @@ from .generate.extra_cases import extra_cases
 from .generate.space import Limits, Space, Vocabulary, open_space
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from splitbrain.systems.system import NotePattern
 
@@ -88,7 +89,7 @@ class Task:
         covered = self.sample > 0 and number % self.sample == 0
         try:
             run = replace(self._result(space, case, patterns, covered=covered), seed=number)
-            return run if run.verdict == "invalid" else self._other_violation(space, patterns, number) or run
+            return worst_of(run, self._further_results(space, patterns, number), self.marks)
         except StuckError as error:
             return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
         except (UsageError, UndecidedError, HarnessError, MemoryError):
@@ -121,19 +122,24 @@ class Task:
                     return replace(other, without=(*need, *other.without))
         return run
 
-    def _other_violation(
+    def _further_results(
         self, space: Space, patterns: Mapping[str, NotePattern], seed: int
-    ) -> RunResult | None:
-        """Return the first invalid result among a seed's further cases."""
+    ) -> Iterator[RunResult]:
         if has_chase(space, seed):
-            chase = self._result(space, draw_chase(space, seed), patterns)
-            if chase.verdict == "invalid":
-                return replace(chase, chased=True)
+            yield replace(self._result(space, draw_chase(space, seed), patterns), chased=True)
         for number, case in enumerate(extra_cases(space, seed)):
-            run = self._result(space, case, patterns)
-            if run.verdict == "invalid":
-                return replace(run, extra_case=number)
-        return None
+            yield replace(self._result(space, case, patterns), extra_case=number)
+
+
+def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
+    """Return the first result with a new violation, or else with a known one, or else `first`."""
+    known = None
+    for run in chain([first], further):
+        if run.verdict == "invalid":
+            if not all(map(marks.is_known, run.findings)):
+                return run
+            known = known or run
+    return known or first
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:

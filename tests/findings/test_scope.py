@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from benchmarks.known_bugs import Nights, pairs
 from splitbrain.findings.catalog import findings_of_store
@@ -11,6 +12,8 @@ from splitbrain.findings.known import Marks
 from splitbrain.findings.marks import Remark, read_remarks
 from splitbrain.findings.scope import Failure
 from splitbrain.main import main
+from splitbrain.search.task import worst_of
+from splitbrain.store.run_journals import RunResult
 from tests.store.test_findings import TODAY, Store
 
 SIMULATED, REAL = "db-lin-3f9a2c", "db-lin-3f9a2c-81be"
@@ -134,3 +137,13 @@ def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, se
     for seed in seeds:
         pair = next(pair for pair in pairs(nights, QUICK_SYSTEMS, seed) if pair.relation == "different")
         assert pair.exit_code == 1, pair
+
+
+def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
+    marks = Marks({SIMULATED: Remark(known_until=TODAY)}, TODAY)
+    valid = RunResult(system="db", started="", verdict="valid")
+    known, new = (
+        replace(valid, verdict="invalid", findings=(name,)) for name in (SIMULATED, "db-crash-81be00")
+    )
+    assert worst_of(known, [valid, new], marks) is new
+    assert worst_of(valid, [known, valid], marks) is known
