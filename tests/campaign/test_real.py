@@ -50,7 +50,6 @@ def test_a_test_is_searched_unless_its_runs_have_to_be_alike(tmp_path, test, is_
 
 @pytest.mark.cluster
 @pytest.mark.slow
-@pytest.mark.every_push
 def test_a_campaign_and_explore_begin_with_the_same_cases(tmp_path):
     system = variant(
         tmp_path, 'workloads, defaults, recovery = ("read-write", "register"), {"rate": 40}, 0.5'
