@@ -4,7 +4,12 @@ Keys are decided one by one (linearizability is local), each by the first algori
 gets the worst verdict of its keys: invalid outranks unknown outranks valid. All keys share one budget. A key
 that takes long is put off until the others are decided, as they may be cheap to refute.
 
-What a fast algorithm refutes is confirmed by a general search (`explain/second_opinion.py`).
+A check has three steps:
+
+1. `normalise` turns the history into the calls of each key (`calls.py`).
+2. `_KeyScheduler` has each key decided. Its outcome is a linearization, a refutation, or undecided.
+3. `_conclude` makes the verdict. A refuted key gets a *witness*: a few of its calls that no order explains.
+   What a fast algorithm has refuted is confirmed by a general search (`explain/second_opinion.py`).
 """
 
 from __future__ import annotations
@@ -30,7 +35,7 @@ from .openings import Openings
 from .outcome import KeyOutcome, Linearization, Refutation, Undecided
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Mapping, Sequence
+    from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 
     from splitbrain.histories.history import History
 
@@ -136,10 +141,10 @@ def check_linearizable(
             why = f"{exceeded} was reached while its values were compared"
             return undecided(history, why, method, clock() - start)
         result = _conclude(question, budget, method, examined, clock() - start, large=large)
-    return _short_of_versions(result) if history.versions else result
+    return _unknown_if_valid(result) if history.versions else result
 
 
-def _short_of_versions(result: CheckResult) -> CheckResult:
+def _unknown_if_valid(result: CheckResult) -> CheckResult:
     """Downgrade valid to unknown: a search that ignored the versions can only prove violations."""
     if result.valid is not True:
         return result
@@ -152,6 +157,7 @@ class _Examined(NamedTuple):
     columns: Normalised
     outcomes: Sequence[KeyOutcome]
     openings: Openings
+    """The state in which each key begins."""
 
 
 def _examine(
@@ -168,50 +174,81 @@ def _examine(
         history, model, initial, keyed=keyed, nil_reads=nil_reads, failed_cas=failed_cas, budget=budget
     )
     openings = Openings(model, columns.kinds, initial, initials)
-    outcomes: list[KeyOutcome] = []
-    budget.progress.keys = len(columns.keys)
-    turn = FIRST_TURN_SECONDS
-    if budget.timeout is not None:
-        turn = min(turn, budget.timeout / (2 * len(columns.keys) + 1))
+    return _Examined(columns, _KeyScheduler(columns, openings, model, budget, method).decide_all(), openings)
 
-    def take_turn(calls: Calls, seconds: float, *, is_alone: bool) -> KeyOutcome:
-        key = (calls, *openings.of(calls, columns.kinds), model)
-        # A counted budget must give the same outcome on every machine, so no clock may divide it.
+
+class _KeyScheduler:
+    """Shares the budget among the keys. Each has a short turn, and the hard ones then get longer turns."""
+
+    def __init__(
+        self, columns: Normalised, openings: Openings, model: Model, budget: Budget, method: str
+    ) -> None:
+        self._keys, self._kinds, self._openings = columns.keys, columns.kinds, openings
+        self._model, self._budget, self._method = model, budget, method
+        self._first_turn = FIRST_TURN_SECONDS
+        if budget.timeout is not None:  # the first round takes at most half of the time
+            self._first_turn = min(FIRST_TURN_SECONDS, budget.timeout / (2 * len(self._keys) + 1))
+
+    def decide_all(self) -> list[KeyOutcome]:
+        """Return the outcome of each key. A budget that limits the witnesses ends at the first refutation."""
+        self._budget.progress.keys = len(self._keys)
+        outcomes, is_invalid = [], False
+        for key in self._first_round():
+            outcomes.append(key)
+            is_invalid |= isinstance(key.outcome, Refutation)
+            if is_invalid and self._budget.witnesses is not None:
+                break
+        # Once a key is invalid, so is the history, and no hard key is worth waiting for.
+        waiting = deque((place, self._first_turn) for place, key in enumerate(outcomes) if key.is_put_off)
+        while waiting and not is_invalid:
+            place, last_turn = waiting.popleft()
+            self._budget.progress.key = place + 1
+            seconds = last_turn * TURN_GROWTH
+            outcomes[place] = key = self._take_turn(outcomes[place].calls, seconds, is_alone=not waiting)
+            if key.is_put_off:
+                waiting.append((place, seconds))
+            is_invalid = isinstance(key.outcome, Refutation)
+        return outcomes
+
+    def _first_round(self) -> Iterator[KeyOutcome]:
+        for first in range(0, len(self._keys), KEYS_PER_BATCH):
+            batch = self._keys[first : first + KEYS_PER_BATCH]
+            orders = self._orders_of_short_keys(batch)
+            for place, calls in enumerate(batch):
+                self._budget.progress.key = first + place + 1
+                if place in orders:
+                    yield KeyOutcome(calls, Linearization(orders[place]), "zones")
+                else:
+                    yield self._take_turn(calls, self._first_turn, is_alone=len(self._keys) == 1)
+
+    def _orders_of_short_keys(self, batch: Sequence[Calls]) -> dict[int, list[int]]:
+        """Linearize many short registers in one go. Return the orders found, by their place in `batch`."""
+        has_algorithm_of_its_own = bool(self._model.fast) or _has_transactions(self._model)
+        is_wanted = self._method in ("auto", "fast") and not has_algorithm_of_its_own
+        if not is_wanted or len(batch) < KEYS_PER_BATCH or self._budget.ended:
+            return {}
+        from .fast import short_keys
+
+        kinds_and_states = (self._openings.of(calls, self._kinds) for calls in batch)
+        return short_keys.orders(batch, [kinds.initial for kinds, _ in kinds_and_states], self._kinds)
+
+    def _take_turn(self, calls: Calls, seconds: float, *, is_alone: bool) -> KeyOutcome:
+        """Decide a key. If others wait, and it takes longer than `seconds`, it is put off."""
+        budget = self._budget
+        kinds, state = self._openings.of(calls, self._kinds)
+        # A budget that counts steps must give the same outcome on every machine, so no clock may divide it.
         if is_alone or budget.is_counted or len(calls.kinds) <= EASY_MAX_CALLS:
-            return _decide(*key, budget, method=method)
+            return _decide(calls, kinds, state, self._model, budget, method=self._method)
         share = budget.sooner(seconds + TURN_SECONDS_PER_CALL * len(calls.kinds))
-        found = _decide(*key, share, method=method)
-        has_time = not budget.absorb(share)
-        return found._replace(is_put_off=has_time and isinstance(found.outcome, Undecided) and share.ended)
+        key = _decide(calls, kinds, state, self._model, share, method=self._method)
+        is_budget_spent = budget.absorb(share)
+        was_turn_too_short = isinstance(key.outcome, Undecided) and share.ended
+        return key._replace(is_put_off=was_turn_too_short and not is_budget_spent)
 
-    by_zones = method in ("auto", "fast") and not model.fast and type(model).places is Model.places
-    for first in range(0, len(columns.keys), KEYS_PER_BATCH):
-        batch = columns.keys[first : first + KEYS_PER_BATCH]
-        orders = {}
-        if by_zones and len(batch) == KEYS_PER_BATCH and not budget.ended:
-            from .fast import short_keys
 
-            values = [openings.of(calls, columns.kinds)[0].initial for calls in batch]
-            orders = short_keys.orders(batch, values, columns.kinds)
-        for place, calls in enumerate(batch):
-            budget.progress.key = first + place + 1
-            outcomes.append(
-                KeyOutcome(calls, Linearization(orders[place]), "zones")
-                if place in orders
-                else take_turn(calls, turn, is_alone=len(columns.keys) == 1)
-            )
-            if budget.witnesses is not None and isinstance(outcomes[-1].outcome, Refutation):
-                return _Examined(columns, outcomes, openings)
-    # Once a key is invalid, so is the history, and no hard key is worth waiting for.
-    waiting = deque((place, turn) for place, key in enumerate(outcomes) if key.is_put_off)
-    is_invalid = bool(waiting) and any(isinstance(key.outcome, Refutation) for key in outcomes)
-    while waiting and not is_invalid:
-        place, seconds = waiting.popleft()
-        budget.progress.key = place + 1
-        outcomes[place] = take_turn(outcomes[place].calls, seconds * TURN_GROWTH, is_alone=not waiting)
-        waiting += [(place, seconds * TURN_GROWTH)] * outcomes[place].is_put_off
-        is_invalid = isinstance(outcomes[place].outcome, Refutation)
-    return _Examined(columns, outcomes, openings)
+def _has_transactions(model: Model) -> bool:
+    """Return whether an operation of a model may touch several keys, which its `places` then names."""
+    return type(model).places is not Model.places
 
 
 def _conclude(
@@ -244,7 +281,7 @@ def _conclude(
     if refuted:
         budget.progress.refuted = True
         witnesses: list[Witness] = []
-        opinions = []
+        confirmations = []
         refuted = _earliest_first(refuted, examined, model, budget)
         used |= {key.algorithm for key in refuted}
         result = replace(result, method="+".join(sorted(used)))
@@ -252,7 +289,7 @@ def _conclude(
             witness, is_confirmed = _witness(
                 question, examined, key, budget, is_first=not witnesses, large=large
             )
-            if is_confirmed is False:
+            if is_confirmed is False:  # a bug in a fast algorithm, so a general search decides this key anew
                 budget.progress.refuted = False
                 again = _decide(key.calls, *openings.of(key.calls, columns.kinds), model, budget, method=WALK)
                 corrected = [again if other.calls is key.calls else other for other in outcomes]
@@ -260,9 +297,9 @@ def _conclude(
                 result = _conclude(question, budget, method, examined, seconds, large=large)
                 return replace(result, reason=f"{result.reason} {OVERRULED.format(key.algorithm)}")
             witnesses.append(witness)
-            opinions.append(is_confirmed)
+            confirmations.append(is_confirmed)
         result = _invalid(result, question, witnesses, options, refuted, kinds=columns.kinds)
-        return result if any(opinions) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
+        return result if any(confirmations) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
     if columns.completed and all(isinstance(key.outcome, Linearization) for key in outcomes):
         orders = _orders_of(outcomes)
         return replace(
@@ -360,7 +397,7 @@ def _first_outcome(
     algorithm, searches = "", None
     try:
         budget.check()
-        if method == "auto" and type(model).places is not Model.places:
+        if method == "auto" and _has_transactions(model):
             from .fast import transactions_by_key
             from .search.choose import Searches
 

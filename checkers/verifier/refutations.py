@@ -1,5 +1,9 @@
 """Verifies `refutation` and `prices` certificates: a relaxed sub-history that has no legal order.
 
+A whole history is too large to refute by trying everything. So a certificate *relaxes* it: it leaves
+operations out, or forgets their results, until a few remain. This module checks that each such step is
+allowed, and then that the rest has no order. An *observer* is an operation that changes nothing, as a read.
+
 A relaxation is sound if it turns a linearizable history into a linearizable one: then a refuted
 sub-history refutes the whole. Let L be a legal order of all operations of the key, and R the operations
 that remain. Let R' be L restricted to those of R that completed, or that wrote something in L (a write,
@@ -69,27 +73,27 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
     known = {operation.invoke: operation for operation in operations}
     window = read_window(claim, certificate, known)
     remaining = _remaining(claim, certificate, known, window)
-    tasks = [task(claim, each.operation, crashed=each.crashed) for each in remaining]
-    numbers = registers_of(tasks)
-    held = dict(zip(numbers, claim.start(numbers), strict=True)) if window.held is None else window.held
-    named = {each.operation.invoke for each in remaining}
+    tasks = [task(claim, entry.operation, crashed=entry.crashed) for entry in remaining]
+    registers = registers_of(tasks)
+    # What each register holds when the sub-history begins.
+    held = dict(zip(registers, claim.start(registers), strict=True)) if window.held is None else window.held
     # Leaving an operation out is a claim too, so it is derived here and not taken from the certificate.
+    named = {entry.operation.invoke for entry in remaining}
     dropped = [
         operation
         for operation in operations
         if not (operation.invoke in named or claim.void(operation) or window.forgets(task(claim, operation)))
     ]
     # Whole holds of a lock may go only if nothing else was relaxed: the proof needs the others as they were.
-    untouched = window.past is None and not any(
-        each.crashed and not window.makes_optional(whole) and whole.complete is not None
-        for each, whole in ((each, task(claim, each.operation)) for each in remaining)
+    drops_whole_holds = _are_as_recorded(claim, remaining, window) and whole_holds(
+        claim, operations, {operation.invoke for operation in dropped}, window.future
     )
-    if not (untouched and whole_holds(claim, operations, {each.invoke for each in dropped}, window.future)):
+    if not drops_whole_holds:
         check_dropped(claim, dropped, remaining, held, budget)
-        if any(moves_values(step) for each in dropped for step in claim.steps(each)):
-            kept = [(each.operation, step) for each in remaining for step in each.steps]
-            lasting = [each for each in operations if not window.forgets(task(claim, each))]
-            held = check_values_dropped(claim, dropped, kept, operations, lasting, held=held)
+        if any(moves_values(step) for operation in dropped for step in claim.steps(operation)):
+            kept = [(entry.operation, step) for entry in remaining for step in entry.steps]
+            in_window = [operation for operation in operations if not window.forgets(task(claim, operation))]
+            held = check_values_dropped(claim, dropped, kept, operations, in_window, held=held)
     where, has = f" on key {shown}" if claim.keyed else "", "has" if len(tasks) == 1 else "have"
     kept_ones = f"the {plural(len(tasks), 'operation')} kept{where}"
     why = ""
@@ -103,6 +107,14 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
         reason=f"The history is not linearizable: {len(tasks)} of its {len(operations)}"
         f" operations{where}{claim.restriction} {has} no legal order{why}. {claim}",
         checked=len(tasks),
+    )
+
+
+def _are_as_recorded(claim: Claim, remaining: Sequence[Remaining], window: Window) -> bool:
+    """Return whether the past is kept, and no operation has lost its result but where the window cuts it."""
+    crashed = (task(claim, entry.operation) for entry in remaining if entry.crashed)
+    return window.past is None and all(
+        window.makes_optional(recorded) or recorded.complete is None for recorded in crashed
     )
 
 

@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import BaseNode, Json
 
 MICROSECOND, TIMEOUT, CRASH = 1_000, 0, 13
+"""A unit of time and two error codes that the first release offered."""
 ROLE = "server"
+"""The one role that all nodes of such a system have today."""
 RENAMED = {"bears": "tolerates", "one_sided": "tolerates_outsiders"}
 REPLACED = {
     **RENAMED,
@@ -31,6 +33,7 @@ REPLACED = {
     "availability": "serves",
     "invariants": "promises",
 }
+"""Today's attribute for each old one. Those in `RENAMED` also keep their values."""
 
 
 @dataclass(frozen=True)
@@ -95,14 +98,16 @@ def add_old_attributes(system: Any) -> None:
 def take_old_attributes(cls: Any) -> None:
     """Set today's attributes of a system from the old ones that its class states."""
     own = dict(vars(cls))
-    played = own.get("roles") and all(isinstance(each, Role) for each in own["roles"].values())
-    if played:
+    # `roles` exists in both APIs, so only its values tell whether it means what `leaders` means today.
+    has_old_roles = own.get("roles") and all(isinstance(role, Role) for role in own["roles"].values())
+    if has_old_roles:
         cls.leaders = {
-            name: current.Leader(each.pattern.kind, each.pattern.where, each.rank_by)
-            for name, each in own["roles"].items()
+            name: current.Leader(role.pattern.kind, role.pattern.where, role.rank_by)
+            for name, role in own["roles"].items()
         }
         del cls.roles
-    stated = [old for old, new in REPLACED.items() if old in own and (new not in own or played)]
+    # Where a class states both forms of an attribute, the new one holds.
+    stated = [old for old, new in REPLACED.items() if old in own and (new not in own or has_old_roles)]
     if stated and not issubclass(cls, System):  # importing that class has warned already
         deprecated(f"System.{stated[0]}", f"System.{REPLACED[stated[0]]}", stacklevel=4)
     for old in stated:
@@ -113,6 +118,7 @@ def take_old_attributes(cls: Any) -> None:
     if "invariants" in stated:
         cls.promises = (cls.consistency, *cls.invariants)
     if hasattr(cls, "node") and any(REPLACED[old] == "roles" for old in stated):
+        # A subclass changes only what it states of the role that it inherits.
         role = cls.roles.get(ROLE) or topology.Role(cls.node, cls.nodes)
         fields = {"node": "node", "nodes": "count", "smallest": "least"}
         changes = {new: getattr(cls, old) for old, new in fields.items() if old in own or not cls.roles}
@@ -142,15 +148,17 @@ def as_promise(checker: Any) -> Any:
 
 
 class _NotesPromise(Promise):
+    """Calls an old checker of notes, and turns its result into violations that cite those notes."""
+
     checker: ClassVar[Any]
 
     def check(self, run: Run) -> Iterator[Broken]:
         result = self.checker().check(run.notes)
-        for each in result.violations:
-            lines = each.evidence.get("notes") or [each.evidence]
+        for violation in result.violations:
+            lines = violation.evidence.get("notes") or [violation.evidence]
             places = [(line.get("node"), line.get("line")) for line in lines if isinstance(line, dict)]
             notes = [note for own in run.notes.values() for note in own if (note.node, note.line) in places]
-            yield Broken(each.kind, each.summary, tuple((note, "") for note in notes))
+            yield Broken(violation.kind, violation.summary, tuple((note, "") for note in notes))
         if result.valid is False and not result.violations:
             yield Broken(self.name.upper(), result.reason, ())
 

@@ -55,12 +55,14 @@ class Thread(greenlet):
         self.ident = scheduler.next_number()
         self.until: Callable[[], object] | None = None
         self.deadline: int | None = 0
+        """It is ready to run once `until()` is true, or its deadline has come."""
         self.blocker: Any = None
         """The lock or thread that it waits for without a timeout."""
         self.busy_slices = self.empty_polls = 0
         """Since it last blocked: the slices that it used up, and its polls that found nothing."""
         self.unwind_attempts = 0
         self.asyncio_state: tuple[Any, ...] = (None, None, None, (None, None))
+        """Its running loop, its current task, its loop policy, and its hooks for asynchronous generators."""
 
 
 class _Running(threading.local):
@@ -71,6 +73,7 @@ running = _Running()
 """`running.thread` is the simulated thread that executes; None in the harness and in other real threads."""
 
 _suspended_for_good: list[Thread] = []
+"""Threads that would not end. To collect one would run its code again, in the midst of some later run."""
 
 
 def current() -> Thread:
@@ -134,8 +137,11 @@ class Scheduler:
         self.process = process
         self.threads: list[Thread] = []
         self.active: Thread | None = None
-        self.killed = self.polled = False
+        self.killed = False
+        self.polled = False
+        """Whether the clock was read in this slice, as a busy loop that waits for a deadline does."""
         self.ticks = self.tick_limit = 0
+        """The program's instrumented code counts `ticks`, and calls `end_slice` when they pass the limit."""
         self._random = random
         self._origin = self._numbers = 0
 
@@ -148,6 +154,7 @@ class Scheduler:
         return self._origin + self.ticks * TICK_NS
 
     def read_clock(self, sleep_ns: int) -> int:
+        """Return the time after a sleep. 0 is a plain reading, and 1 only lets the other threads run."""
         if sleep_ns > 1:
             thread = current()
             empty_polls = thread.empty_polls
@@ -174,6 +181,7 @@ class Scheduler:
         return thread
 
     def block(self, thread: Thread, until: Callable[[], object] | None, deadline: int | None) -> None:
+        """Switch from a thread to the scheduler. In a killed process, unwind the thread instead."""
         if self.killed and thread.unwind_attempts < MAX_UNWIND_ATTEMPTS:
             thread.unwind_attempts += 1
             raise Killed
@@ -189,16 +197,17 @@ class Scheduler:
 
     def ready_threads(self, now: int) -> list[Thread]:
         return [
-            each
-            for each in self.threads
-            if (each.deadline is not None and each.deadline <= now)
-            or (each.until is not None and each.until())
+            thread
+            for thread in self.threads
+            if (thread.deadline is not None and thread.deadline <= now)
+            or (thread.until is not None and thread.until())
         ]
 
     def next_deadline(self) -> int | None:
-        return min([each.deadline for each in self.threads if each.deadline is not None], default=None)
+        return min([thread.deadline for thread in self.threads if thread.deadline is not None], default=None)
 
     def advance_clock(self, now: int) -> None:
+        """Let the process's clock catch up with its node's, and begin a new slice."""
         self._origin = max(self._origin, now - self.ticks * TICK_NS)
         self.tick_limit = (now + SLICE_NS - self._origin) // TICK_NS
 
@@ -229,6 +238,7 @@ class Scheduler:
             _suspended_for_good.append(thread)
 
     def _resume(self, thread: Thread, switch: Callable[[], Any]) -> None:
+        """Run a thread until it blocks or ends. It hands over a function if that has to be called here."""
         thread.parent = getcurrent()
         outer = _swap_asyncio_state(thread.asyncio_state)
         running.thread = self.active = thread

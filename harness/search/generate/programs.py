@@ -78,26 +78,22 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
     )
     _check_served(outcome, case.workload)
     assert outcome.trace is not None
-    delays = [
-        each.fields[1]
-        for each in outcome.trace.entries
-        if each.kind == "set-timer" and each.fields[0] == "wake"
-    ]
-    timers = [each / SECOND for each in delays if each in TIMER_RANGE_NS]
+    set_timers = (entry.fields for entry in outcome.trace.entries if entry.kind == "set-timer")
+    timers = [delay / SECOND for name, delay, *_ in set_timers if name == "wake" and delay in TIMER_RANGE_NS]
     start = (_first_write(outcome.lines) or 0) / SECOND
     least = _power_of_two(start / USUAL_START_SECONDS)
     of_timers = max(least, _power_of_two(median(timers or [0]) / USUAL_TIMER_SECONDS))
+    # A case draws one of these four, so half of the cases have the smallest.
     return least, least, of_timers, max(of_timers, UNSEEN_TIMER_SCALE)
 
 
 def _check_served(outcome: SimulatedOutcome, workload: str) -> None:
     """Stop before a wrong workload, or a mistake in `request`, is blamed on the program's liveness."""
-    if outcome.aborted or any(each["type"] == "ok" for each in outcome.lines):
+    if outcome.aborted or any(line["type"] == "ok" for line in outcome.lines):
         return
-    errors = Counter(str(each["error"]) for each in outcome.lines if each.get("error"))
-    why = [f"{each.node} {each.status}" for each in outcome.exits] or [
-        each for each, _ in errors.most_common(1)
-    ]
+    errors = Counter(str(line["error"]) for line in outcome.lines if line.get("error"))
+    why = [f"{exited.node} {exited.status}" for exited in outcome.exits]
+    why += [error for error, _ in errors.most_common(1)]
     raise UndecidedError(
         f"No operation of the workload {workload} succeeded in a run without faults, so nothing was "
         f"searched: {next(iter(why), 'none was answered')}. Is it the program's workload? "
@@ -111,16 +107,22 @@ def _power_of_two(slowness: float) -> int:
 
 def _first_write(lines: Any) -> int | None:
     """Return when an operation first succeeded. Reads don't count: many programs serve them locally."""
-    done = (each for each in lines if each["type"] == "ok" and each.get("applied", True))
-    return next((each["time"] for each in done if each["f"] not in ("read", "get")), None)
+    done = (line for line in lines if line["type"] == "ok" and line.get("applied", True))
+    return next((line["time"] for line in done if line["f"] not in ("read", "get")), None)
 
 
 def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
-    """Return a case with the program's times, and with what its workload needs."""
+    """Return a case with the program's times, and with what its workload needs.
+
+    Times grow by a drawn scale, and the rate shrinks by it, so that the case keeps its number of operations.
+    A `lasting` case has to outlast the time that the program may take to recover, and grows as that does.
+    """
     resolved = space.resolved[case.workload]
     given = space.settings.get(TIME_SCALE, 0)
     scales = (given,) if given else space.vocabulary.time_scales
-    scale, recovery = draws(case.seed, "scale").choice(scales), scaled_recovery(space.described, max(scales))
+    scale = draws(case.seed, "scale").choice(scales)
+    # Whatever the pace of this case, the program is judged by the slowest scale that it may have.
+    recovery = scaled_recovery(space.described, max(scales))
     factor = scaled_recovery(space.described, scale) / space.described.recovery if lasting else scale
     settings = {**case.settings, TIME_SCALE: max(scales)}
     if "attempt_timeout" in space.described.settings and "attempt_timeout" not in space.settings:
@@ -128,6 +130,7 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
     every_node_reads = issubclass(resolved.workload, Converging)
     options = {**case.workload_options, **resolved.system.defaults.get("workload_options", {})}
     if "settle" in options and "settle" not in space.settings:
+        # This is how long replicas get to converge before the final reads.
         options["settle"] = max(options["settle"], min(2 * recovery, LONGEST_SETTLE_SECONDS))
     timeout = round(case.operation_timeout * scale, 3)
     if resolved.workload.needs_every_answer:  # with a shorter one than its own, no silence would count
@@ -145,7 +148,7 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
         patience=3 * recovery,
         plan=_stretch_plan(case.plan, factor),
         environment=_stretch_environment(case.environment, factor),
-        crash_points=tuple(replace(each, lasts=round(each.lasts * scale)) for each in case.crash_points),
+        crash_points=tuple(replace(point, lasts=round(point.lasts * scale)) for point in case.crash_points),
     )
 
 
@@ -155,12 +158,12 @@ def _stretch_plan(plan: Plan, factor: float) -> Plan:
 
     faults = tuple(
         replace(
-            each,
-            lasts=stretched(each.lasts),
-            at=each.at and stretched(each.at),
-            when=each.when and replace(each.when, after=stretched(each.when.after)),
+            fault,
+            lasts=stretched(fault.lasts),
+            at=fault.at and stretched(fault.at),
+            when=fault.when and replace(fault.when, after=stretched(fault.when.after)),
         )
-        for each in plan.faults
+        for fault in plan.faults
     )
     return replace(plan, duration=stretched(plan.duration), recovery=stretched(plan.recovery), faults=faults)
 
@@ -171,7 +174,7 @@ def _stretch_environment(environment: Environment, factor: float) -> Environment
     if adversary := environment.network.adversary:
         adversary = replace(
             adversary,
-            rules=tuple(replace(each, longest=round(each.longest * factor)) for each in adversary.rules),
+            rules=tuple(replace(rule, longest=round(rule.longest * factor)) for rule in adversary.rules),
             pause=round(adversary.pause * factor),
             until=round(adversary.until * factor),
         )
