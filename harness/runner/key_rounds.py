@@ -10,6 +10,7 @@ import string
 from dataclasses import dataclass
 from functools import partial
 from itertools import count, islice
+from math import ceil
 from typing import TYPE_CHECKING, Any
 
 from ..generators import Liftable, on_threads
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
     from .fact_recorder import FactRecorder
     from .loop import Phases
+
+MAX_KEYS_CHANGED = 2_000
+"""Of more keys, all are read but only a sample is changed. To change those of an hour takes ten minutes."""
 
 
 @dataclass
@@ -61,7 +65,7 @@ class KeyRounds:
         return len(keys)
 
     def _write_back(self, keys: list[Any]) -> int:
-        """Write every key, and then change it in each other way that has worked. Count the new keys."""
+        """Write the keys, and then change them in each other way that has worked. Count the new keys."""
         numbers, attempts = count(FIRST_PROBE), self._recorder.attempts
 
         def write(key: Any) -> Any:
@@ -74,6 +78,7 @@ class KeyRounds:
             return 0
         facts = self._facts()
         created = unused_keys(keys, len(facts.system.served_by(facts.members)))
+        keys = spread_sample(keys, MAX_KEYS_CHANGED)
         self._visit(keys, write, reads=False, new_keys=created)
         if not waiting.wants_keys_written(self._facts()):
             return 0
@@ -130,6 +135,12 @@ class KeyRounds:
                 # other from being served, so each node is asked once more by a single client.
                 clients = min(nodes, interpreter.concurrency)
                 self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)
+
+
+def spread_sample(keys: list[Any], most: int) -> list[Any]:
+    """Return at most so many of the keys, evenly spread up to the last one."""
+    step = ceil(len(keys) / most)
+    return keys[(len(keys) - 1) % step :: step]
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:

@@ -4,7 +4,7 @@
     faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
     recovery   operations, until each node has served again, also on new connections, and stayed up
     final      the workload's final operations, for as long as they bring new results
-    read-back  every key is read and written through each node (`key_rounds.py`)
+    read-back  the keys are read and written through each node (`key_rounds.py`)
 
 This module decides nothing about the system. It asks the judge whether to wait (`judging/rules/waiting.py`),
 and leaves out what remains once the verdict can't change.

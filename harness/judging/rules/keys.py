@@ -1,7 +1,7 @@
 """What worked before the faults works after them: each key.
 
 Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
-would pass unless somebody insisted. A real run therefore ends by reading and writing every key, and some new
+would pass unless somebody insisted. A real run therefore ends by reading and writing its keys, and some new
 ones, through each node (`runner/read_back.py`), and this module judges those attempts.
 
 A node that serves other keys owes this one too, unless the cluster divides its keys among its nodes. Then any
