@@ -178,6 +178,9 @@ def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) ->
         if not named:
             return []
         chosen = (with_zeros or named)[0]
+        if not guess.is_logged(chosen, calls):  # every write was lost, and reads have a field of their own
+            lost = (path for path in empty if _may_be_lost_result(guess, path, calls, ranks, chosen))
+            chosen = next(lost, chosen)
     if guess.reading.role(chosen, function) == "argument":
         guess.assign([chosen], "value", function)
         return []
