@@ -80,10 +80,11 @@ class RabbitMQ(Servers):
 
     def form(self, dbs: Sequence[Any]) -> None:
         # A dequeue that fails may be repeated any number of times, so the message must never be given up.
+        # Only RabbitMQ 4 takes -1 for no limit. Earlier ones would drop a message at its first return.
         arguments = {
             "x-queue-type": "quorum",
             "x-quorum-initial-group-size": len(dbs),
-            "x-delivery-limit": -1,
+            "x-delivery-limit": 1_000_000,
         }
         dbs[0].queue_declare(QUEUE, durable=True, arguments=arguments)
 
