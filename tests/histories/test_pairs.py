@@ -117,7 +117,8 @@ def check_pairs(seeds, folder):
 
 
 def test_no_pair_is_decided_under_two_readings(tmp_path):
-    check_pairs(range(80), tmp_path)
+    every_read_is_null = (326, 521)
+    check_pairs([*range(80), *every_read_is_null], tmp_path)
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
+from splitbrain.judging.rules.availability import remarks_on_slower_recoveries
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
@@ -402,6 +403,15 @@ def test_one_recovery_in_a_hundred_may_be_late(starts, missing):
     )
     observed = gates(history, a_hundred_kills())["served-after-faults"].observed
     assert (observed["late after"], list(observed.get("missing", ()))) == (["k50"], missing)
+
+
+@pytest.mark.parametrize(("start", "is_told"), [(305.5, False), (605.5, True)])
+def test_a_claim_that_is_missed_only_late_in_a_long_run_points_to_growing_data(start, is_told):
+    kills = [*a_hundred_kills(), record("last", 603, 605.5)]
+    found = gates(operations(614, outcome=silent_between(start, start + 5)), kills)
+    facts = Facts(system=Available, members=(), functions=(), attempts=Attempts(), now=FOREVER, faults=kills)
+    assert not found["served-after-faults"].held
+    assert any(remarks_on_slower_recoveries(facts, [*found.values()])) is is_told
 
 
 def test_a_late_recovery_is_not_blamed_on_a_fault_that_the_system_had_got_over():

@@ -29,6 +29,7 @@ from ...verdict import Gate
 from .attempts import FOREVER, Attempt, unseen
 from .facts import Facts, Span
 from .gaps import with_gaps, without_any
+from .objections import seconds
 from .service import has_lasted
 from .shares import Share, chance_of_rise
 from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, LATE_FACTOR, MIN_REFUSALS, SIGNIFICANCE_LEVEL
@@ -270,6 +271,21 @@ def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[
                 f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
                 f"{listed(gate.observed[LATE])}. Among {gate.observed['asked']:,} faults, that may be chance."
             )
+
+
+def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+    """Give the usual cause if a long run began to miss its claim only after many faults."""
+    for gate in gates:
+        if gate.gate == "served-after-faults" and not gate.held:
+            missed = {*gate.observed["missing"], *gate.observed.get(LATE, ())}
+            first = min(fault.cleared or 0 for fault in facts.faults if fault.id in missed)
+            in_time = sum(fault.cleared is not None and fault.cleared < first for fault in facts.faults)
+            if in_time >= FAULTS_FOR_A_LATE_RECOVERY:
+                yield (
+                    f"The system first missed its claim to recover at {seconds(first)}, after {in_time:,} "
+                    "faults. If a restart has more to read as the run goes on, let the servers compact their "
+                    "data, or raise `recovery`."
+                )
 
 
 def _not_ok(attempts: Sequence[Attempt]) -> Share:

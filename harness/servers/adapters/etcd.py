@@ -16,7 +16,8 @@ class Etcd(Servers):
     one_leader_per_term = False  # `raftTerm` is that of the last applied entry, so a new leader's lags
     packages = {"etcd": "etcd-server"}
     takes: ClassVar[str | tuple[str, ...]] = "all"
-    settings = {"serializable": False, "snapshot_count": 100_000}
+    # A restart replays all entries since the last snapshot. With the 100,000 of etcd 3.4, that takes seconds.
+    settings = {"serializable": False, "snapshot_count": 10_000}
     variations = {"snapshot_count": (100,)}
     tolerates = (*Servers.tolerates, "power-cut", "slow", "lossy", "slow-disk", "full-disk", "disk-error")
 
@@ -28,7 +29,7 @@ class Etcd(Servers):
             "--initial-cluster", ",".join(f"{each.name}=http://{each.address}:2380" for each in node.cluster),
             "--initial-cluster-state", "new" if node.first_incarnation else "existing", "--pre-vote",
             "--heartbeat-interval", 50, "--election-timeout", 500,
-            "--snapshot-count", self.settings.get("snapshot_count", 100_000),
+            "--snapshot-count", self.settings.get("snapshot_count", 10_000),
         ]  # fmt: skip
 
     def connect(self, node: ServerNode, timeout: float) -> Any:
