@@ -125,8 +125,14 @@ def about_known(runs: int, *, are_further: bool = False) -> str:
 def about_cleared_outages(tally: Tally) -> str:
     """Return the sentences that a pass owes about outages whose follow-up passed, each after a space."""
     told = ""
-    cleared = (suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared")
-    if heavy := next((suspicion for suspicion in cleared if suspicion.had_less_load), None):
+    cleared = [suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared"]
+    if harsh := next((suspicion for suspicion in cleared if suspicion.was_calmed), None):
+        told += (
+            f" A harsh case failed: the run with seed {harsh.run.seed} had an outage under the settings and "
+            "the load that the search drew, and passed only with the usual settings and a calm load."
+        )
+    lightened = (suspicion for suspicion in cleared if suspicion.had_less_load and not suspicion.was_calmed)
+    if heavy := next(lightened, None):
         told += (
             f" A heavy load failed: the run with seed {heavy.run.seed} had an outage at {heavy.run.rate:g} "
             f"operations a second, and passed only at {heavy.follow_ups[-1].rate:g}."

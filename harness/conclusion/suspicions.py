@@ -64,6 +64,11 @@ class Suspicion:
         """Whether it was repeated under less load, so that its own load was never seen to be served."""
         return any(0 < follow_up.rate < self.run.rate for follow_up in self.follow_ups)
 
+    @property
+    def was_calmed(self) -> bool:
+        """Whether it was a harsh case, which was in the end repeated with the usual settings."""
+        return self.run.is_harsh and not all(follow_up.is_harsh for follow_up in self.follow_ups)
+
     def _is_cleared_by(self, follow_up: RunResult) -> bool:
         """A follow-up may be undecided as the run itself was, for example by a trigger that never fires."""
         if follow_up.verdict != "unknown":

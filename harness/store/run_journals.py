@@ -120,6 +120,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The follow-up that is due after an outage, as `search/real/agenda.py` stores it."""
     rate: float = 0.0
     """The operations a second that a real run of a search asked for."""
+    is_harsh: bool = False
+    """Whether it had settings and a load under which only safety is tested."""
     was_overloaded: bool = False
     """Whether the machine was busy, or its case was meant to overload the system."""
     machine_seconds: float | None = None

@@ -7,6 +7,9 @@ If the machine then excuses the outage again, a second follow-up has a *control*
 and load without any fault. If that serves throughout, the machine is no excuse. The first has none, since it
 would double the load on a machine that may only have been busy with our own runs.
 
+A harsh case (`dense.py`) owes no service, so it can never prove an outage. If one comes back there, the
+second follow-up has the same faults with the usual settings and a calm load, under which service is owed.
+
 An outage that came back for no such reason is not repeated until a run happens to pass. It stays open.
 """
 
@@ -31,6 +34,7 @@ from ...spec.options import run_words
 from ...store.directory import RunDirectory
 from ...support.subcommand import Subcommand
 from ...verdict import Cause
+from .dense import CALM_CLIENTS, CALM_RATE
 from .runs import write_plan
 
 if TYPE_CHECKING:
@@ -86,6 +90,17 @@ class PlannedRun:
             has_control=is_excused and self.number > 0 and not options.hosts,
             is_futile=self.number > 0 and "outage" in context and "busy" not in context and plan == self.plan,
         )
+
+    def calmed(self, fixed: RunOptions) -> PlannedRun:
+        """Return a harsh run without what the search drew to make it so. `fixed` are the user's options."""
+        drawn = self.options
+        options = replace(
+            drawn,
+            settings=fixed.settings,
+            rate=min(drawn.rate or CALM_RATE, CALM_RATE) if fixed.rate is None else fixed.rate,
+            concurrency=fixed.concurrency or min(drawn.concurrency or CALM_CLIENTS, CALM_CLIENTS),
+        )
+        return PlannedRun(options, structs.replace(self.plan, safety_only=UNSET), self.number)
 
     def start(
         self,

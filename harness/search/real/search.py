@@ -304,6 +304,7 @@ class RealSearch:
             rate=rate,
             plan=to_json(plan),
             is_follow_up=planned.number > 0,
+            is_harsh=bool(plan.safety_only),
         )
         # The run may wait for a node before its faults, after each episode, and twice at its end.
         patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
@@ -376,6 +377,8 @@ class RealSearch:
         if suspicion is None or suspicion.state != "open":
             return result
         following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
+        if planned.plan.safety_only and planned.number and self._space.fixed.plan is None:
+            following = following.calmed(self._space.fixed)
         if case.is_heavy and was_swamped(verdict, usual.rate):
             self._capacity.give_up_heavy_loads()
             following = replace(following, options=self._capacity.fitted(following.options, usual))

@@ -6,10 +6,11 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
+from splitbrain.conclusion.summary import conclude_runs
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.dense import DenseCases, has_dense_cases
 from splitbrain.search.real.random_cases import RandomCases
-from splitbrain.search.real.search import Progress
+from splitbrain.search.real.search import Budget, Progress, RealSearch
 from splitbrain.search.real.space import open_space
 from tests.servers.test_runs import TOY, splitbrain
 
@@ -108,3 +109,37 @@ def test_a_search_of_processes_finds_a_bug_that_needs_a_crash_at_the_right_momen
     options = ("--on=local", "--runs=20", "--jobs=3", "--shrink=0", "--json")
     ended = splitbrain("explore", "kv", "--bug=ack-before-sync", *options, folder=tmp_path)
     assert json.loads(ended.stdout)["valid"] is False, ended.stderr
+
+
+REFUSING = """
+from splitbrain.systems import Role
+from splitbrain.systems.kv.node import KvNode
+from splitbrain.systems.kv.system import KvSystem
+
+
+class RefusingNode(KvNode):
+    def serve_any(self, request, operation):
+        if self.settings["queue"] < 5:
+            self.refuse(request, 11, "the queue is full")
+        else:
+            super().serve_any(request, operation)
+
+
+class Refusing(KvSystem):
+    name, bugs, roles = "refusing", (), {"server": Role(RefusingNode, fixed=True)}
+    settings, variations = {**KvSystem.settings, "queue": 10}, {"queue": (1,)}
+"""
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_an_outage_of_a_harsh_case_is_settled_with_the_usual_settings(tmp_path):
+    (tmp_path / "refusing.py").write_text(REFUSING)
+    space = open_space(RunOptions(f"{tmp_path}/refusing.py:Refusing", on="local", faults=("pause",)))
+    cases = DenseCases(space)
+    seed = next(seed for seed in range(1, 99) if cases.case(seed, 60).settings.get("queue") == 1)
+    # A search's second case is its first dense one.
+    search = RealSearch(space, tmp_path / "store", Budget(jobs=2, cases=2), seed - 1)
+    tally = search.run(lambda _: False).tally
+    assert [run.is_harsh for run in tally.suspicions[seed].follow_ups] == [True, False]
+    assert "A harsh case failed" in conclude_runs(tally).reason
