@@ -16,7 +16,14 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..conclusion.summary import Summary, about_cleared_outages, about_known, summary_of, unrepeated_crash
+from ..conclusion.summary import (
+    Summary,
+    about_cleared_outages,
+    about_known,
+    about_longest_outage,
+    summary_of,
+    unrepeated_crash,
+)
 from ..errors import UNKNOWN
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
@@ -116,6 +123,7 @@ def summarise(
             for suspicion in test.search.open_suspicions[:MAX_LISTED_RUNS]
             if suspicion.latest.where
         ],
+        "longest_outage": about_longest_outage(run for test in tests for run in test.real_runs),
         "cleared_outages": [
             {"test": test.title, "reason": outage.run.reason, "run": str(campaign.store / outage.run.where)}
             for test in tests

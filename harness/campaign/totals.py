@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from ..conclusion.doubts import doubts_about_excused
-from ..conclusion.summary import about_longest_outage
 from ..faults.targets import split_aim
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
@@ -76,7 +75,6 @@ class TestCounts:
                 (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm), ""
             ),
             "excused": self.excused,
-            "longest_outage": about_longest_outage(self.real_runs),
             "not_tested": self.not_tested(),
         }
 

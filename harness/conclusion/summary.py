@@ -144,11 +144,11 @@ def about_cleared_outages(tally: Tally) -> str:
 
 def about_longest_outage(runs: Iterable[RunResult]) -> str:
     """Name the longest outage that was excused in a run that passed, or return ""."""
-    outages = [(*run.excused_outage, run.seed) for run in runs if run.excused_outage]
-    if not outages:
+    run = max(runs, key=lambda run: run.excused_outage or (), default=None)
+    if run is None or run.excused_outage is None:
         return ""
-    _, sentence, seed = max(outages)
-    return f"In the run with seed {seed}: {sentence}"
+    _, sentence = run.excused_outage
+    return f"In the run of {run.system} on {run.backend} with seed {run.seed}: {sentence}"
 
 
 def unrepeated_crash(tally: Tally) -> str:

@@ -143,8 +143,10 @@ def left_out(summary: Mapping[str, Any]) -> Iterator[str]:
     """Say what the real tests did not test, and tell of the outages that did not count."""
     for test in summary["tests"]:
         not_tested = not_tested_in_words(test.get("not_tested", {}))
-        for sentence in filter(None, [test.get("alarm"), not_tested, test.get("longest_outage")]):
+        for sentence in filter(None, [test.get("alarm"), not_tested]):
             yield f"{what(test)}. {sentence}"
+    if longest := summary.get("longest_outage"):
+        yield longest
     if outages := summary.get("cleared_outages"):
         yield (
             f"{plural(len(outages), 'run')} had an outage that did not come back when the run was repeated. "

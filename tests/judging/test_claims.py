@@ -83,7 +83,7 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     named = about_longest_outage(
         [RunResult(system="raft", started="", seed=1).with_verdict(verdict), shorter]
     )
-    assert named.removeprefix("In the run with seed 1: ") in verdict["remarks"]
+    assert named.partition("with seed 1: ")[2] in verdict["remarks"]
 
 
 @pytest.mark.slow
