@@ -149,7 +149,7 @@ def left_out(summary: Mapping[str, Any]) -> Iterator[str]:
         yield longest
     if outages := summary.get("cleared_outages"):
         yield (
-            f"{plural(len(outages), 'run')} had an outage that did not come back when the run was repeated. "
+            f"{plural(len(outages), 'run')} had an outage, but passed in a later repetition. "
             f"In {outages[0]['test']}: {outages[0]['reason']}"
         )
 

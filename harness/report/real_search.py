@@ -84,12 +84,12 @@ def render_search(
 
 
 def _cleared(suspicions: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Tell of the outages that did not come back."""
+    """Tell of the outages that a follow-up has cleared."""
     cleared = [suspicion for suspicion in suspicions if suspicion["state"] == "cleared"]
     if not cleared:
         return []
     sentence = (
-        f"{plural(len(cleared), 'run')} had an outage that did not come back when the run was repeated. With "
+        f"{plural(len(cleared), 'run')} had an outage, but passed in a later repetition. With "
         f"seed {cleared[0]['seed']}: {_brief(cleared[0]['reason'])}"
     )
     return [sentence]

@@ -90,7 +90,7 @@ def test_an_outage_on_a_busy_machine_is_proved_beside_a_run_without_faults(space
 def test_an_outage_that_the_machine_caused_is_cleared_and_the_pass_tells_of_it(space):
     verdict, _, _ = searched(space, World(overload=(6, 20), budget=Budget(runs=2, jobs=1)))
     assert ends(verdict) == (True, [("cleared", 1)])
-    assert "1 run had an outage that did not come back" in render_search(verdict)
+    assert "1 run had an outage, but passed" in render_search(verdict)
     assert "That is a short search. For 30 runs" in verdict["reason"]
 
 
