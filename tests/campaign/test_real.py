@@ -7,7 +7,7 @@ import pytest
 
 from splitbrain.campaign.journal import CampaignJournal, read_runs
 from splitbrain.campaign.plan_reader import WORDS, read_plan
-from splitbrain.campaign.real import Searches
+from splitbrain.campaign.real import Searches, Slice
 from splitbrain.campaign.runs import Runs
 from splitbrain.campaign.schedule import Schedule
 from splitbrain.cli.explore import explore
@@ -91,6 +91,17 @@ def test_an_open_outage_is_followed_up_by_the_next_slice_even_after_a_restart(tm
         return Tally.of(read_runs(tmp_path)).suspicions[0].state
 
     assert [start_and_stop_after_one_run(), start_and_stop_after_one_run()] == ["open", "cleared"]
+
+
+def test_a_slice_with_no_time_left_still_makes_a_run_that_can_be_carried_out(tmp_path, monkeypatch):
+    system = modelled_space(tmp_path).fixed.system
+    _, (test, _canary) = read_plan(write_plan(tmp_path, system, "", runs=9))
+    runs, searches, made = Runs((test,), 0, {}, tmp_path / "work"), Searches(is_serial=True), []
+    Machine(World()).install(monkeypatch)
+    for number in range(4):  # the kinds of case take turns
+        searches.run_slice(runs, Slice(number, cases=1, seconds=0.1), made.append)
+    assert len(made) >= 4
+    assert all(run.plan["duration"] > 0 and run.plan["faults"] for run in made)
 
 
 @pytest.mark.cluster

@@ -114,6 +114,7 @@ class RealSearch:
         is_dense = self._has_own_cases and has_dense_cases(space)
         self._capacity = Capacity(budget.jobs, OF_DENSE_CASES if is_dense else OF_SERVERS)
         self._overhead = Overhead(space.system, is_dense=is_dense)
+        self._shortest_case = min(space.system.recovery, START_SECONDS)
         self._running: dict[Subcommand, _Running] = {}
         self._revision = revision_of(space.system)
         self._failures = self._cases_begun = 0
@@ -205,7 +206,7 @@ class RealSearch:
             run.needs_the_machine for run in clusters.values()
         ):
             return False
-        has_time = self._seconds_for_faults() > min(self._space.system.recovery, START_SECONDS)
+        has_time = self._seconds_for_faults() > self._shortest_case
         has_new_cases = (has_time or not self._cases_begun) and self._cases_begun != self._budget.cases
         overtime = self._budget.overtime if self._agenda.may_pass else 0.0
         left = OVERTIME_FACTOR * (self._budget.seconds or inf) + overtime - self.progress.seconds
@@ -274,7 +275,9 @@ class RealSearch:
             running.begun.case.is_heavy and not _is_torn_down(process.store)
             for process, running in self._running.items()
         ) < max(1, cores() // 2)
-        return self._source.next_case(self._seconds_for_faults(), may_be_heavy=is_free)
+        # The first case of a search or a slice is made even if no time is left for it.
+        seconds = max(self._seconds_for_faults(), self._shortest_case)
+        return self._source.next_case(seconds, may_be_heavy=is_free)
 
     def _start(
         self, case: RealCase, planned: PlannedRun, records: Records, *, needs_the_machine: bool = False
