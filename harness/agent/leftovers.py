@@ -193,6 +193,8 @@ def main() -> None:
     run = Path(sys.argv[2])
     report = clean(run)
     shutil.rmtree(run)
-    for folder in (*_former_folders(run), run.parent):
+    # To forget a former folder also deletes the running Python, which a run in today's folder may need.
+    former = [] if any(run.parent.glob(f"{RUN}*")) else _former_folders(run)
+    for folder in (*former, run.parent):
         forget(folder, with_uploads=True)
     os.write(1, json.dumps({"cleaned": report}).encode() + b"\n")
