@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 SEEDS_NAMED = 5
 LEAST_VALID_SHARE = 0.1
 """A known bug that fails more of the runs leaves only the mildest ones, of which `FEW_RUNS` are needed."""
+MAX_CALMED_SHARE = 0.1
+"""A few harsh cases overload any system. If more serve only with the usual settings, a setting is suspect."""
 FEW_RUNS = 100
 """With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
 
@@ -54,6 +56,13 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
             f"repeated, so it may be a bug that shows only now and then. With seed {outages[0].seed}: "
             f"{outages[0].reason}",
+        )
+    calmed = [suspicion.run for suspicion in tally.suspicions.values() if suspicion.was_calmed]
+    if len(calmed) > max(1, MAX_CALMED_SHARE * tally.valid_runs):
+        yield Doubt(
+            Cause.DID_NOT_SERVE,
+            f"{len(calmed):,} of {counted} kept having an outage with the settings that the search drew, so "
+            f"one of the system's `variations` may stop it. With seed {calmed[0].seed}: {calmed[0].reason}",
         )
     undecided = {seed: why for seed, why in tally.undecided.items() if OUTAGE_CAUSES.isdisjoint(why.causes)}
     if undecided and 2 * len(undecided) > tally.runs - len(tally.findings):

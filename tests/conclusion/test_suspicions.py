@@ -28,3 +28,10 @@ def test_an_outage_that_nothing_explains_is_named_and_a_second_one_is_no_pass(se
 def test_a_pass_under_less_load_says_that_the_heavy_load_failed():
     assert "A heavy load failed" in conclude_runs(Tally.of(repeated(1, rate=600))).reason
     assert "heavy" not in conclude_runs(Tally.of(repeated(1))).reason
+
+
+@pytest.mark.parametrize(("calmed", "others", "valid"), [(1, 0, True), (2, 5, "unknown"), (2, 50, True)])
+def test_only_a_few_harsh_cases_may_need_the_usual_settings(calmed, others, valid):
+    harsh = [run for seed in range(calmed) for run in repeated(seed, is_harsh=True, was_overloaded=True)]
+    passing = [RunResult(system="db", started="", verdict="valid")] * others
+    assert conclude_runs(Tally.of([*harsh, *passing])).valid == valid
