@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any
 
 from ..generators import Liftable, on_threads
 from ..judging.rules import waiting
-from ..judging.rules.attempts import READ_ONLY_TXN, READS
+from ..judging.rules.attempts import READ_ONLY_TXN, READS, Attempt
 from ..judging.rules.keys import divides_keys
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE
 from .read_back import Round, visit_keys
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..judging.rules.facts import Facts
     from ..workloads.base import Workload
@@ -78,7 +78,7 @@ class KeyRounds:
             return 0
         facts = self._facts()
         created = unused_keys(keys, len(facts.system.served_by(facts.members)))
-        keys = spread_sample(keys, MAX_KEYS_CHANGED)
+        keys = keys_to_change(keys, attempts.all, MAX_KEYS_CHANGED)
         self._visit(keys, write, reads=False, new_keys=created)
         if not waiting.wants_keys_written(self._facts()):
             return 0
@@ -137,10 +137,17 @@ class KeyRounds:
                 self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)
 
 
-def spread_sample(keys: list[Any], most: int) -> list[Any]:
-    """Return at most so many of the keys, evenly spread up to the last one."""
+def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> list[Any]:
+    """Return an evenly spread sample of at `most` so many keys, and all that may be broken.
+
+    Those are the keys on which the last attempt of some kind, through some node, was not served.
+    """
+    refused: dict[tuple[str, str, str], bool] = {}
+    for attempt in attempts if len(keys) > most else ():
+        refused[repr(attempt.key), attempt.kind, attempt.node] = not attempt.served
+    suspects = {key for (key, _, _), was_refused in refused.items() if was_refused}
     step = ceil(len(keys) / most)
-    return keys[(len(keys) - 1) % step :: step]
+    return [key for place, key in enumerate(keys) if place % step == 0 or repr(key) in suspects]
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:
