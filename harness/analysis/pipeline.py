@@ -21,7 +21,15 @@ from ..verdict import Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
 from .interpretations.engine import reconsider
-from .loading import HistorySource, interpreted, path_of, read_source, refuse_unused_options, with_remembered
+from .loading import (
+    HistorySource,
+    interpreted,
+    names_in,
+    path_of,
+    read_source,
+    refuse_unused_options,
+    with_remembered,
+)
 from .observations import require_observations, unjudged_results
 from .options import READING, CheckKeywords, CheckOptions, parse_initial
 from .options import remember as remember_options
@@ -126,9 +134,10 @@ def check_source(
     try:
         if path is not None and is_run(path):
             return _check_run(path, options)
-        options = with_remembered(source, options)
+        typed, options = options, with_remembered(source, options)
         as_read = read_source(source, options)
-        refuse_unused_options(as_read, options)
+        if names_in(typed) == names_in(options):  # what a folder remembers need not fit each of its files
+            refuse_unused_options(as_read, options)
         history = interpreted(as_read, options)
     except MemoryLimitError as error:
         return failed(f"{error}. The history was not decided.", UNKNOWN, str(path))

@@ -56,6 +56,10 @@ class NodeLog(NamedTuple):
         lines = timed(lines_near(self.path, self.wall_clock, moment), self.wall_clock)
         return [LogLine(time, self.node, text) for time, text in lines if time is not None and text.strip()]
 
+    def last_lines(self, moment: float) -> list[LogLine]:
+        """Return the end of a log as if it had come at a moment. Older runs may know no time of any line."""
+        return list(self._by_arrival([self.path.stat().st_size], [moment], moment))
+
     def _arrivals(self) -> tuple[list[int], list[float]]:
         """Return the sizes that the log had, and the second of each (`agent/log_times.py`)."""
         file, sizes, times = self.path.with_name(LOG_TIMES), [], []
@@ -80,6 +84,7 @@ class NodeLog(NamedTuple):
     def news_since(self, moment: float, most: int) -> list[str]:
         """Return the most telling errors and new kinds of line from a second of the run on, each once."""
         logged, news = self.lines_around(moment), dict[str, LogLine]()
+        logged = logged or self.last_lines(moment)
         earlier = {kind_of(line.text) for line in logged if line.time < moment}
         for line in (line for line in logged if line.time >= moment):
             is_error = COMPLAINT.search(line.text) and "warn" not in line.text.lower()

@@ -44,6 +44,11 @@ def test_an_excerpt_for_a_finding_leaves_out_what_the_server_always_logs(tmp_pat
     assert NodeLog("n1", tmp_path / "node.log", BEGAN).news_since(5.0, 8) == lines[-2:]
 
 
+def test_a_log_of_which_no_time_is_known_is_quoted_too(tmp_path):
+    (tmp_path / "node.log").write_text("error: disk full\n")
+    assert NodeLog("n1", tmp_path / "node.log", BEGAN).news_since(5.0, 8) == ["error: disk full"]
+
+
 def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
     lines = [
         f"{datetime.fromtimestamp(BEGAN + second, UTC):%T} all is well {second:0300}"

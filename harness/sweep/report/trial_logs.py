@@ -24,7 +24,7 @@ def lines_of_trial(log: NodeLog, trial: Trial, record: TrialRecord, every: Seque
     own = _naming([trial])
     others = _naming([other for other in every if other.operation != trial.operation])
     began, ended = record.began / SECOND, record.ended / SECOND + LAG_SECONDS
-    logged = log.lines_around(ended)
+    logged = log.lines_around(ended) or [line for line in log.last_lines(ended) if own.search(line.text)]
     lines = [
         line
         for line in logged
