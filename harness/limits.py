@@ -36,7 +36,7 @@ class Limit(NamedTuple):
 
 NODES = Limit("nodes in a run", 1_000)
 """All roles count together. So many work in simulation, and 50 on real processes. More real nodes are refused
-only if this machine lacks the open files or the addresses for them."""
+only if this machine lacks the open files for them, or beyond the 253 addresses of `--on netns`."""
 CLIENTS = Limit("clients in a run", 10_000)
 REAL_CLIENTS = Limit("clients in a run on real processes", 1_000)
 """Each has its own connections, and with an adapter also a thread."""

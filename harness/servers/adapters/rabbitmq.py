@@ -21,7 +21,7 @@ class RabbitMQ(Servers):
 
     port = 5672
     packages = {
-        "rabbitmq-server": "rabbitmq-server 4 from conda-forge or Debian 13, and put its folder on the PATH"
+        "rabbitmq-server": "rabbitmq-server from conda-forge or Debian 13, and put its folder on the PATH"
     }
     workloads = ("queue",)
     takes = ("int64", "negative")
