@@ -208,7 +208,8 @@ def _read_later(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> li
     reads = guess.of_kind("read")
     first_given = {path: _first_given(guess, path, calls) for path in may_be_arguments(guess, function)}
     scores: dict[str, tuple[int, int, int]] = {}
-    for result in guess.of_answers(guess.free()):
+    stated = guess.stated_reading.fields("result", reads[0].function) if reads else []
+    for result in guess.of_answers([*guess.free(), *stated]):
         if guess.has_events and tokens(guess.asked(result, reads)):
             continue  # a read is given its key, and not its result
         returned = _first_returned(guess, result, reads)

@@ -55,7 +55,10 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
         if guess.reading.fields("expected", function):  # what else it returns is asked about
             named = [path for path in named if _tells_match(guess, path, calls)]
     chosen = guess.first(named, lambda path: _is_result(guess, path, function))
-    arguments = guess.reading.fields("expected", function) + guess.reading.fields("argument", function)
+    expected = guess.reading.fields("expected", function)
+    if vocabulary.kind_of(function) == "write":  # a reading may give a field of the cas to all functions
+        expected = [path for path in expected if tokens(guess.asked(path, calls))]
+    arguments = expected + guess.reading.fields("argument", function)
     is_echo = guess.has_events or len(arguments) < 2
     is_open = bool(shared) and guess.stated_reading.role(shared[0], function) is None
     if not chosen and is_open and is_echo and _is_result(guess, shared[0], function):
