@@ -71,7 +71,7 @@ def test_a_certificate_of_two_operations_does_not_take_all_memory(model, tmp_pat
         preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (2 * GIGABYTE, 2 * GIGABYTE)),
     )
     assert ended.returncode == 2
-    assert ended.stderr == ""
+    assert all(line.startswith("verifying ") for line in ended.stderr.splitlines())  # progress, if it is slow
     assert ended.stdout == (
         "UNKNOWN  The certificate can't be checked within the memory limit of 200 MB.\n\n"
         "next:   add a longer --time-limit, or more --max-memory\n"
