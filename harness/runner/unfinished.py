@@ -93,11 +93,20 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
             if is_in_use(work):  # or else this file system has no locks, and others' folders only seem idle
                 for scratch in [each for pattern in SCRATCH for each in store.glob(pattern)]:
                     if runs_in(scratch) and not is_in_use(scratch):
-                        _empty(scratch, store)
+                        _take_over(scratch, work, store)
             yield work
     finally:
         await_runs(work)
         _empty(work, store)
+
+
+def _take_over(abandoned: Path, work: Path, store: Path) -> None:
+    """Empty the folder of a killed command. Two commands that did so at once could delete a failed run."""
+    try:
+        ours = abandoned.rename(work / abandoned.name)
+    except (FileNotFoundError, PermissionError):
+        return  # another command was quicker, or it is another user's
+    _empty(ours, store)
 
 
 def _empty(work: Path, store: Path) -> None:
