@@ -17,6 +17,7 @@ from ..generators import Liftable, on_threads
 from ..judging.rules import waiting
 from ..judging.rules.attempts import READ_ONLY_TXN, READS, Attempt
 from ..judging.rules.keys import divides_keys
+from ..judging.rules.thresholds import MAX_KEYS_CHANGED
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE
 from .read_back import Round, visit_keys
@@ -28,9 +29,6 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
     from .fact_recorder import FactRecorder
     from .loop import Phases
-
-MAX_KEYS_CHANGED = 2_000
-"""Of more keys, all are read but only a sample is changed. To change those of an hour takes ten minutes."""
 
 
 @dataclass

@@ -12,8 +12,9 @@ from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
 from ...workloads.values import KINDS
-from ..rules.attempts import WRITES
+from ..rules.attempts import FOREVER, WRITES
 from ..rules.hits import effective_faults, members_at_work
+from ..rules.thresholds import MAX_KEYS_CHANGED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -63,6 +64,22 @@ def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
 def unsent_values(spec: RunSpec) -> list[str]:
     """Return the kinds of unusual values that a run's system has not declared in `takes`."""
     return [kind for kind in KINDS if kind not in spec.mix.takes] if spec.mix else []
+
+
+def remarks_on_sampled_keys(facts: Facts) -> list[str]:
+    """Say so if a real run had too many keys to write each at its end."""
+    ending = facts.ending
+    if ending is None or ending.read_back is None or ending.keys <= MAX_KEYS_CHANGED:
+        return []
+    final = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
+    written = len({repr(attempt.key) for attempt in final if attempt.kind in WRITES})
+    if written in (0, ending.keys):
+        return []
+    remark = (
+        f"Only a sample of {written:,} of the {ending.keys:,} keys was written at the end, so another key "
+        "that can be read but no longer be written would not have been noticed."
+    )
+    return [remark]
 
 
 def _needs_peers(fault: str) -> bool:

@@ -10,6 +10,7 @@ from .disk_faults import remarks_on_exits, remarks_on_strikes
 from .hints import hints_for_the_author, remarks_on_errors
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
+from .not_tested import remarks_on_sampled_keys
 from .programs import remarks_on_programs, remarks_on_shared_hosts
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
         # What was left out, or excused.
         lambda: [excused["sentence"]] if excused else (),
+        lambda: remarks_on_sampled_keys(judgement.facts),
         lambda: remarks_on_shared_hosts(run.resolved.cluster(run.spec).shared_hosts),
         lambda: remarks_on_events(notes),
         lambda: judgement.remarks,
