@@ -137,7 +137,11 @@ def refuse_unused_options(history: History, options: CheckOptions) -> None:
     """
     names, unused = names_in(options), list[tuple[str, str]]()
     if history.log is not None:
-        unused = [(choice.flags, reason) for choice, reason in history.log.unused_options()]
+        unused = [
+            (choice.flags, reason)
+            for choice, reason in history.log.unused_options()
+            if (names.fields if choice.fields else names.words)  # else the folder has remembered it
+        ]
     elif history:
         given = {"--map": names.fields, "--rename": names.words, "--reading": names.reading}
         unused = [(flag, FIXED_FIELDS) for flag, stated in given.items() if stated]

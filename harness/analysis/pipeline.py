@@ -24,7 +24,6 @@ from .interpretations.engine import reconsider
 from .loading import (
     HistorySource,
     interpreted,
-    names_in,
     path_of,
     read_source,
     refuse_unused_options,
@@ -136,8 +135,7 @@ def check_source(
             return _check_run(path, options)
         typed, options = options, with_remembered(source, options)
         as_read = read_source(source, options)
-        if names_in(typed) == names_in(options):  # what a folder remembers need not fit each of its files
-            refuse_unused_options(as_read, options)
+        refuse_unused_options(as_read, typed)  # what a folder remembers need not fit each of its files
         history = interpreted(as_read, options)
     except MemoryLimitError as error:
         return failed(f"{error}. The history was not decided.", UNKNOWN, str(path))

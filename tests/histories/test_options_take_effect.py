@@ -1,8 +1,11 @@
 """Each option that says how to read a log changes what is checked, or is refused."""
 
+import json
+
 import pytest
 
 import splitbrain
+from splitbrain.analysis.options import CheckOptions, remember
 from splitbrain.histories.readers.names import MAPPABLE
 from tests.histories.test_stated_fields import native, whole
 
@@ -74,6 +77,15 @@ def test_the_error_of_a_native_entry_gets_a_meaning_as_the_refusal_advises():
     with pytest.raises(splitbrain.UsageError, match="unless --map outcome"):
         splitbrain.check(entries, rename={"busy": "info"})
     assert splitbrain.check(entries, rename={"busy": "info"}, map={"outcome": "error"}).valid is True
+
+
+def test_what_a_folder_remembers_need_not_fit_a_file_but_what_is_typed_must(tmp_path):
+    log = tmp_path / "log.jsonl"
+    log.write_text("\n".join(map(json.dumps, LOST)))
+    remember(log, CheckOptions.of(None, rename={"nee": "fail"}, ignore=["zubo"]))
+    assert splitbrain.check(log).valid is False
+    with pytest.raises(splitbrain.UsageError, match="--map error=zubo has no effect"):
+        splitbrain.check(log, map={"error": "zubo"}, ignore=["other"])
 
 
 def test_a_history_that_is_read_already_takes_no_names():
