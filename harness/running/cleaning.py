@@ -128,6 +128,11 @@ class _Cleaner:
             removal.failures += refusals.values()
         elif removal.is_checked:
             self._check_removal(data_name, replicas=refusals.keys())
+        else:
+            removal.kept += [
+                f"{refusal} Unless that is a replica, it still has {data_name}_*."
+                for refusal in refusals.values()
+            ]
         if cleaned and len(removal.failures) == known_failures:
             removal.removed.append(data_name)
 
