@@ -191,7 +191,7 @@ def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
     events = sorted([*reversed(witness.operations), *cited], key=lambda event: not event.blamed)
     for event in [event for event in events if event.time is not None and event.time <= moment][:MAX_EVENTS]:
         assert event.time is not None
-        if event.position is None:
+        if event.position is None:  # a note of a node, and no operation
             yield Row(event.time, event.node, f"{event.label} {event.fields}", "witness")
             continue
         key = "" if witness.key is None or event in witness.cited else f" on key {witness.key}"
@@ -213,10 +213,11 @@ def _closeness(violation: Mapping[str, Any], witness: WitnessView) -> Callable[[
     operations = (violation.get("evidence") or {}).get("operations", ())
     values = [op[name] for op in operations for name in ("value", "result") if op.get(name) is not None]
     wanted = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())
+    whole_key = re.compile(rf"(?<!\w){re.escape(key)}(?!\w)")
 
     def closeness(line: LogLine) -> int:
-        words = _TOKEN.findall(line.text) if key in line.text else []
-        if key in words and not wanted.isdisjoint(words[words.index(key) :]):
+        named = whole_key.search(line.text) if key in line.text else None
+        if named and not wanted.isdisjoint(_TOKEN.findall(line.text, named.end())):
             return NAMES_A_VALUE
         return blamed is not None and line.node == blamed.node and line.time >= (blamed.time or 0.0)
 
