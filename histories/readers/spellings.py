@@ -5,7 +5,7 @@ strings. Merging two strings would hide a stale read, and splitting one value wo
 
 - two spellings among the keys, among the clients, or among the written values are different strings;
 - a written word such as `N/A` is a string if reads also spell null in another way;
-- otherwise they are one value. A remark says so, and is a `Doubt` if reads use both spellings.
+- otherwise they are one value. A remark says so, and is a `Doubt` if reads or writes use both spellings.
 
 `7` and `7.0` are different only if both are written and both are read.
 """
@@ -106,6 +106,10 @@ def _by_value(rows: Iterable[Row], field: str) -> dict[Any, list[str]]:
 
 
 def _as_strings(rows: Sequence[Row], fields: Sequence[str], strings: dict[Any, set[str]]) -> None:
+    """Replace each of these spellings by its text. The usual spelling stays a number, and so differs too.
+
+    Quotes are dropped, unless two spellings would then be one: `1.10` and `"1.10"` must stay apart.
+    """
     for row in rows:
         for name in fields:
             text, value = row.spellings.get(name), _distinct(row.fields.get(name))

@@ -102,6 +102,10 @@ class PlannedRun:
         )
         return PlannedRun(options, structs.replace(self.plan, safety_only=UNSET), self.number)
 
+    @property
+    def is_follow_up(self) -> bool:
+        return self.number > 0
+
     def start(
         self,
         folder: Path,

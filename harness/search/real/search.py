@@ -108,6 +108,7 @@ class RealSearch:
         self._cases = (partial(UsualCases, usual) if usual else RandomCases)(space, seed, self.progress)
         self._source = source or self._cases
         self._has_own_cases = source is None
+        """Only such cases may be lightened, cut off or repeated. A source needs its runs as it asked."""
         self._follows_up = follows_up and self._has_own_cases
         self._fails_fast = fails_fast and not any(map(marks.is_known, marks.remarks))
         self._agenda = Agenda(self.progress)
@@ -202,9 +203,8 @@ class RealSearch:
         started = len(self.progress.case_runs) + len(self._running)
         if self._budget.runs is not None and started >= self._budget.runs:
             return False
-        if len(self._running) > 2 * len(clusters) + 1 or any(
-            run.needs_the_machine for run in clusters.values()
-        ):
+        checks_pile_up = len(self._running) - len(clusters) > len(clusters) + 1
+        if checks_pile_up or any(run.needs_the_machine for run in clusters.values()):
             return False
         has_time = self._seconds_for_faults() > self._shortest_case
         has_new_cases = (has_time or not self._cases_begun) and self._cases_begun != self._budget.cases
@@ -257,7 +257,7 @@ class RealSearch:
         is_first_run = self.warning_about_time() and not progress.case_runs
         if not (self._has_own_cases and self._budget.cuts_off) or is_first_run or progress.seconds < deadline:
             return
-        late = [process for process, running in self._running.items() if not running.planned.number]
+        late = [process for process, running in self._running.items() if not running.planned.is_follow_up]
         for process in late:
             process.interrupt()
         for process in late:
@@ -288,7 +288,7 @@ class RealSearch:
             options = self._capacity.fitted(options, usual)
         rate = usual.rate if options.rate is None else options.rate
         if case.is_heavy and 0 < rate <= usual.rate and self._has_own_cases:
-            case = replace(case, is_heavy=False)
+            case = replace(case, is_heavy=False)  # its load was just lowered to what the machine serves
         if self._has_own_cases and (
             self._has_come_up or any(_is_at_work(run.store) for run in self._running)
         ):
@@ -306,7 +306,7 @@ class RealSearch:
             command=tuple(run_words(for_a_plan(options))),
             rate=rate,
             plan=to_json(plan),
-            is_follow_up=planned.number > 0,
+            is_follow_up=planned.is_follow_up,
             is_harsh=bool(plan.safety_only),
         )
         # The run may wait for a node before its faults, after each episode, and twice at its end.
@@ -330,7 +330,8 @@ class RealSearch:
             and may_leave_out
             and self._leave_out(verdict["lacks"], verdict["why"], running)
         ):
-            self._cases_begun -= not running.planned.number
+            if not running.planned.is_follow_up:
+                self._cases_begun -= 1
             return False
         second_look = partial(self._with_news_first, verdict)
         verdict = progress.optional.take("A second look at a run", second_look) or verdict
@@ -380,14 +381,16 @@ class RealSearch:
         if suspicion is None or suspicion.state != "open":
             return result
         following = planned.follow_up(verdict, self._space.system, usual.operation_timeout)
-        if planned.plan.safety_only and planned.number and self._space.fixed.plan is None:
+        if planned.plan.safety_only and planned.is_follow_up and self._space.fixed.plan is None:
             following = following.calmed(self._space.fixed)
         if case.is_heavy and was_swamped(verdict, usual.rate):
             self._capacity.give_up_heavy_loads()
             following = replace(following, options=self._capacity.fitted(following.options, usual))
         added = following.plan.duration - planned.plan.duration
         seconds = (
-            (planned.plan.duration if planned.number else case.fault_seconds) + added + self._overhead.seconds
+            (planned.plan.duration if planned.is_follow_up else case.fault_seconds)
+            + added
+            + self._overhead.seconds
         )
         follow_up = FollowUp(case, following, seconds, is_busy, is_owed=Cause.INTERRUPTED in result.causes)
         self._agenda.add(follow_up)
@@ -402,9 +405,9 @@ class RealSearch:
         """Go on without the faults that need what a host lacks. Return whether that can help."""
         before, after = self._possible, self._possible.without(lacks)
         gone = {*before.faults, *before.weather} - {*after.faults, *after.weather}
-        if not after.faults or not (
-            gone or refused.space is not before or before.may_mount != after.may_mount
-        ):
+        narrows = gone or before.may_mount != after.may_mount
+        was_narrowed_meanwhile = refused.space is not before
+        if not after.faults or not (narrows or was_narrowed_meanwhile):
             return False
         self.progress.left_out |= dict.fromkeys(sorted(gone), why)
         if after != before:
