@@ -29,6 +29,7 @@ JOURNALED = (
     "causes",
     "repeated",
     "functions",
+    "excused_outage",
     "workload",
     "faults",
     "kinds",

@@ -123,7 +123,7 @@ def summarise(
             for suspicion in test.search.open_suspicions[:MAX_LISTED_RUNS]
             if suspicion.latest.where
         ],
-        "longest_outage": about_longest_outage(run for test in tests for run in test.real_runs),
+        "longest_outage": about_longest_outage(test.search.longest_outage for test in tests),
         "cleared_outages": [
             {"test": test.title, "reason": outage.run.reason, "run": str(campaign.store / outage.run.where)}
             for test in tests

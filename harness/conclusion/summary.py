@@ -126,11 +126,12 @@ def about_cleared_outages(tally: Tally) -> str:
     """Return the sentences that a pass owes about outages whose follow-up passed, each after a space."""
     told = ""
     cleared = [suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared"]
-    if harsh := next((suspicion for suspicion in cleared if suspicion.was_calmed), None):
+    if harsh := [suspicion.run for suspicion in cleared if suspicion.was_calmed]:
         told += (
-            f" A harsh case failed: the run with seed {harsh.run.seed} had an outage under the settings and "
+            f" A harsh case failed: the run with seed {harsh[0].seed} had an outage under the settings and "
             "the load that the search drew, and passed only with the usual settings and a calm load."
         )
+        told += f" So did {len(harsh) - 1:,} more." if harsh[1:] else ""
     lightened = (suspicion for suspicion in cleared if suspicion.had_less_load and not suspicion.was_calmed)
     if heavy := next(lightened, None):
         told += (
@@ -142,9 +143,15 @@ def about_cleared_outages(tally: Tally) -> str:
     return told
 
 
-def about_longest_outage(runs: Iterable[RunResult]) -> str:
+def with_longest_outage(runs: Iterable[RunResult | None]) -> RunResult | None:
+    """Return the run with the longest excused outage. Of equals that is the one with the lowest seed."""
+    excused = (run for run in runs if run and run.excused_outage)
+    return max(excused, key=lambda run: (run.excused_outage, -run.seed), default=None)
+
+
+def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
     """Name the longest outage that was excused in a run that passed, or return ""."""
-    run = max(runs, key=lambda run: run.excused_outage or (), default=None)
+    run = with_longest_outage(runs)
     if run is None or run.excused_outage is None:
         return ""
     _, sentence = run.excused_outage

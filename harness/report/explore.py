@@ -65,6 +65,8 @@ def render_campaign(
         limits += wrap(f"Violations that did not repeat: {_seeds(verdict['unrepeated'])}.", inner)
     if verbose or not verdict["violations"]:
         limits += _milestones(verdict, inner, verbose=verbose)
+    if verdict["valid"] is True and verdict.get("longest_outage"):
+        limits += wrap(verdict["longest_outage"], inner)
     coverage = render_coverage(verdict["coverage"], table=table) if verbose or table else []
     if not verdict["violations"]:
         files = [each["file"] for each in verdict["undecided"]["seeds"] if each["file"]]

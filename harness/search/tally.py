@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..conclusion.summary import with_longest_outage
 from ..conclusion.tally import Tally
 from ..simulation.coverage import Coverage, merge
 from .extent import Extent
@@ -40,6 +41,8 @@ class SearchResult(Tally):
     """The number of valid runs, by the faults that they had."""
     known: set[str] = field(default_factory=set)
     """The IDs of its findings that are marked as known."""
+    longest_outage: RunResult | None = None
+    """The run with the longest outage that was excused."""
 
     def is_known(self, run: RunResult) -> bool:
         """Return whether a run showed a finding that is marked as known."""
@@ -55,6 +58,7 @@ class SearchResult(Tally):
             self.milestones[name] = self.milestones.get(name, 0) + 1
         if run.coverage is not None:
             self.coverage = merge([self.coverage, run.coverage])
+        self.longest_outage = with_longest_outage([self.longest_outage, run])
         if run.verdict == "valid":
             self.passed[run.faults] += 1
         else:

@@ -20,6 +20,7 @@ from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..findings.known import NO_MARKS, Marks
+from ..judging.remarks.excused_outages import excused_in_search
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
@@ -132,14 +133,19 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the first result with a new violation, or else with a known one, or else `first`."""
-    known = None
+    """Return the first result with a new violation, or else with a known one, or else `first`.
+
+    That then stands for all, so it gets the longest of their excused outages.
+    """
+    known, outages = None, []
     for run in chain([first], further):
+        if run.excused_outage:
+            outages.append(run.excused_outage)
         if run.verdict == "invalid":
             if not all(map(marks.is_known, run.findings)):
                 return run
             known = known or run
-    return known or first
+    return known or replace(first, excused_outage=max(outages, default=None))
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
@@ -183,6 +189,8 @@ def summarise(
     if run.verdict == "invalid":
         finding = marks.applied_to(assessment.fingerprint(resolved.system.name), case.faults)
         run = replace(run, findings=(finding.id,))
+    elif run.verdict == "valid" and assessment.recorded is not None:
+        run = replace(run, excused_outage=excused_in_search(resolved.system, assessment.recorded))
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
         run,

@@ -10,7 +10,7 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING, Any
 
-from ..conclusion.summary import Summary, about_known, conclude_runs
+from ..conclusion.summary import Summary, about_known, about_longest_outage, conclude_runs
 from ..conclusion.tally import by_reason
 from ..faults.base import not_promised
 from ..faults.targets import split_aim
@@ -79,6 +79,7 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
                 for seeds in by_reason(search.undecided)
             ],
         },
+        "longest_outage": about_longest_outage([search.longest_outage]),
         "extent": search.extent.to_json(space.described),
         "milestones": dict(search.milestones),
         "coverage": search.coverage.to_json(seen=[name for name, runs in search.milestones.items() if runs]),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
@@ -29,6 +29,8 @@ class Assessment:
     """The checkers' results for a simulated run."""
 
     checks: Sequence[CheckResult]
+    recorded: RecordedRun | None = field(default=None, compare=False, repr=False)
+    """What they were given."""
 
     @property
     def valid(self) -> Valid:
@@ -57,7 +59,7 @@ class Assessment:
 
 def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Check a run as a real one is checked, in memory."""
-    remains = RecordedRun(
+    recorded = RecordedRun(
         history=build_history(outcome.lines),
         members=outcome.members,
         notes=outcome.notes,
@@ -73,5 +75,6 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
         concurrency=outcome.concurrency,
     )
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    checks = check_run(resolved, remains, timeout=CHECK_TIMEOUT)
-    return Assessment([*aborted, *without_slow_answers(checks, only_slow(outcome.case, resolved, checks))])
+    checks = check_run(resolved, recorded, timeout=CHECK_TIMEOUT)
+    checks = without_slow_answers(checks, only_slow(outcome.case, resolved, checks))
+    return Assessment([*aborted, *checks], recorded)

@@ -131,7 +131,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     alarm: str = ""
     """Its remarks that the verdict on many runs has to repeat, as on two leaders in one term."""
     excused_outage: tuple[float, str] | None = None
-    """The seconds of the longest outage of a real run that passed, and a sentence on why it was excused."""
+    """The seconds of the longest outage of a run that passed, and a sentence on why it was excused."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:

@@ -3,12 +3,21 @@
 import json
 
 import pytest
+from msgspec.structs import replace
 
+from splitbrain.backends.sim.environment import USUAL
 from splitbrain.conclusion.summary import about_longest_outage
 from splitbrain.faults.occurrence import FaultRecord
+from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.findings.known import NO_MARKS
 from splitbrain.judging.administration import check_administration
 from splitbrain.judging.log_growth import check_log_growth
 from splitbrain.main import main
+from splitbrain.search.generate.cases import draw
+from splitbrain.search.generate.space import Limits
+from splitbrain.search.tally import SearchResult
+from splitbrain.search.task import Task, worst_of
+from splitbrain.search.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
 from splitbrain.systems import Role
 from splitbrain.systems.kv import KvSystem
@@ -84,6 +93,26 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
         [RunResult(system="raft", started="", seed=1).with_verdict(verdict), shorter]
     )
     assert named.partition("with seed 1: ")[2] in verdict["remarks"]
+
+
+def test_a_simulated_search_names_the_longest_outage_of_its_runs():
+    task = Task("kv", (), Limits(faults=("kill",)))
+    space, search = task.space(), SearchResult(task, 0)
+    calm = replace(draw(space, 0), environment=USUAL, crash_points=(), overrides=(), rate=20.0)
+    for seed, lasts in enumerate([6.0, 9.0, 0.1]):
+        kill = PlannedFault("kill-1", "kill", lasts, 1.0, target="all")
+        case = replace(calm, seed=seed, plan=Plan(seed, 12.0, faults=(kill,)))
+        search.add(task.run(space, {}, seed, case))
+    assert search.longest_outage.excused_outage[0] == pytest.approx(9, abs=1)
+    named = verdict_of(search, {})["longest_outage"]
+    assert "with seed 1: " in named
+    assert "because too few nodes were up" in named
+
+
+def test_the_outage_of_an_extra_case_counts_for_its_seed():
+    usual = RunResult(system="raft", started="", seed=2, verdict="valid")
+    extra = replace(usual, extra_case=0, excused_outage=(4.0, "It was long."))
+    assert worst_of(usual, [extra], NO_MARKS).excused_outage == extra.excused_outage
 
 
 @pytest.mark.slow

@@ -3,50 +3,77 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import Counter
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
+from splitbrain.histories.history import NO_TIME, OK
 from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
 from ..rules.facts import Span
-from ..rules.healthy_spans import Serving
+from ..rules.healthy_spans import Serving, membership_changes
 from ..rules.objections import seconds
 from ..rules.thresholds import MIN_REFUSALS
 from ..rules.timeline import absences, disturbed_by, stretches
 
 if TYPE_CHECKING:
-    from ...faults.occurrence import FaultRecord
+    from collections.abc import Iterable, Sequence
+
+    from splitbrain.systems.contract import Member
+    from splitbrain.systems.system import System
+
+    from ...spec.reach import Reach
+    from ..checks import RecordedRun
     from ..rules.facts import Facts
+
+ENDED_SOON = "it ended by itself, too soon to be a violation"
 
 
 def excused_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
-    outage = _longest_outage(facts) if facts.had_faults else None
+    attempts = ((attempt.invoked, attempt.ended, attempt.status == "ok") for attempt in facts.attempts.all)
+    outage = _longest_outage(attempts, facts.now, facts.recovery) if facts.had_faults else None
     if outage is None:
         return None
+    length, sentence = _described(outage, _reason(facts, outage))
+    return {"seconds": length, "sentence": sentence}
+
+
+def excused_in_search(system: type[System], run: RecordedRun) -> tuple[float, str] | None:
+    """Return the same pair for a run of a simulated search, for which nobody gathers the judge's facts."""
+    history = run.history
+    attempts = (
+        (invoked, run.ended if ended == NO_TIME else min(ended, run.ended), status == OK)
+        for invoked, ended, status in zip(history.time, history.end_time, history.status, strict=True)
+    )
+    outage = _longest_outage(attempts, run.ended, round(system.recovery * SECOND))
+    return None if outage is None else _described(outage, _simulated_reason(system, run, outage))
+
+
+def _described(outage: Span, reason: str) -> tuple[float, str]:
     length = outage.end - outage.start
-    return {
-        "seconds": round(length / SECOND, 3),
-        "sentence": f"The longest outage lasted {seconds(length)}, from {seconds(outage.start)} on. "
-        f"It was excused because {_reason(facts, outage)}.",
-    }
+    when = f"{seconds(length)}, from {seconds(outage.start)} on"
+    return round(length / SECOND, 3), f"The longest outage lasted {when}. It was excused because {reason}."
 
 
-def _longest_outage(facts: Facts) -> Span | None:
-    """Return the longest time without a success, from the first attempt that failed in it."""
-    attempts = sorted(facts.attempts.all, key=lambda attempt: attempt.invoked)
-    starts = [attempt.invoked for attempt in attempts]
-    successes = sorted(attempt.ended for attempt in attempts if attempt.status == "ok")
+def _longest_outage(attempts: Iterable[tuple[int, int, bool]], now: int, recovery: int) -> Span | None:
+    """Return the longest time without a success, from the first attempt that failed in it.
+
+    An attempt is the time of its invocation, that of its end, and whether it succeeded.
+    """
+    by_start = sorted(attempts)
+    starts = [invoked for invoked, _, _ in by_start]
+    successes = sorted(ended for _, ended, is_ok in by_start if is_ok)
     outages = []
-    for start, end in pairwise([0, *successes, facts.now]):
-        if end - start > facts.recovery:
-            waiting = attempts[bisect_left(starts, start) : bisect_left(starts, end)]
-            failed = [attempt for attempt in waiting if attempt.status != "ok"]
+    for start, end in pairwise([0, *successes, now]):
+        if end - start > recovery:
+            waiting = by_start[bisect_left(starts, start) : bisect_left(starts, end)]
+            failed = [invoked for invoked, _, is_ok in waiting if not is_ok]
             if len(failed) >= MIN_REFUSALS:
-                outages.append(Span(failed[0].invoked, min(end, max(attempt.ended for attempt in waiting))))
-    long_ones = [outage for outage in outages if outage.end - outage.start > facts.recovery]
+                outages.append(Span(failed[0], min(end, max(ended for _, ended, _ in waiting))))
+    long_ones = [outage for outage in outages if outage.end - outage.start > recovery]
     return max(long_ones, key=lambda outage: outage.end - outage.start, default=None)
 
 
@@ -62,25 +89,43 @@ def _reason(facts: Facts, outage: Span) -> str:
     if not unclaimed:
         if len(during) > 1:
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
-        return "it ended by itself, too soon to be a violation"
+        return ENDED_SOON
     longest = max(unclaimed, key=lambda part: part.end - max(part.start, outage.start))
-    return _why_unclaimed(facts, [fault for fault in faults if fault.id in longest.active], longest.start)
+    active = [fault for fault in faults if fault.id in longest.active]
+    under = f"under {listed([fault.id for fault in active])}"
+    return _why_unclaimed(system, facts.members, disturbed_by(active, longest.start), under)
 
 
-def _why_unclaimed(facts: Facts, faults: list[FaultRecord], time: int) -> str:
-    """Find the first condition without which the system would have had to serve under some faults."""
-    system, reach = facts.system, disturbed_by(faults, time)
-    under = f"under {listed([fault.id for fault in faults])}"
+def _simulated_reason(system: type[System], run: RecordedRun, outage: Span) -> str:
+    """Say the same from what the simulator knows of each node and link, which includes aimed crashes."""
+    middle = (outage.start + outage.end) // 2
+    if not run.quick and (run.settled is None or middle < run.settled):
+        return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
+    serving, lengths = Serving(run.members, system), Counter[str]()
+    ends = [*(reach.time for reach in run.reach[1:]), run.ended]
+    for reach, end in zip(run.reach, ends, strict=False):
+        overlap = min(end, outage.end) - max(reach.time, outage.start)
+        if overlap > 0 and not serving.sets(reach):
+            lengths[_why_unclaimed(system, run.members, reach, "in that time")] += overlap
+    if lengths:
+        return max(lengths, key=lambda reason: lengths[reason])
+    if any(middle < end for _, end in membership_changes(run.records, run.ended)):
+        return "a change of members left open which nodes make a quorum"
+    return ENDED_SOON
+
+
+def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
+    """Find the first condition without which the system would have had to serve."""
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
     if reach.strained:
-        return f"{system.name} need not serve while links are slow or lossy, as {under}"
-    if Serving(facts.members, system).sets(reach):
-        return f"{system.name} doesn't claim to serve {under}"
-    if Serving(facts.members, system).sets(between_nodes):
-        return f"clients could not reach the nodes that may have to answer them {under}"
-    if Serving(facts.members, system, with_any_outsiders=True).sets(reach):
+        return f"{system.name} need not serve while links are slow or lossy, as {when}"
+    if Serving(members, system).sets(reach):
+        return f"{system.name} doesn't claim to serve {when}"
+    if Serving(members, system).sets(between_nodes):
+        return f"clients could not reach the nodes that may have to answer them {when}"
+    if Serving(members, system, with_any_outsiders=True).sets(reach):
         return (
-            f"{system.name} doesn't claim to serve while a node is only partly cut off, as {under}, although "
+            f"{system.name} doesn't claim to serve while a node is only partly cut off, as {when}, although "
             "enough others were connected (see its `tolerates_outsiders`)"
         )
-    return f"too few nodes were up and connected {under}"
+    return f"too few nodes were up and connected {when}"
