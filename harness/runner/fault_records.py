@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..faults.occurrence import FaultRecord
+from ..judging.rules.attempts import FOREVER
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,6 +61,15 @@ class FaultRecords:
                 node, lives=node.lives[:first_hit] + node.lives[max(first_hit, last_hit) :]
             )
         return recent
+
+    def exits_settled_until(self) -> int:
+        """Return the time before which exits need no further look while the run goes on.
+
+        That is the middle of the recent faults. The excuse of an older exit may lie among the earlier ones,
+        so it would be asked again with all faults, at each step.
+        """
+        self._catch_up()
+        return -FOREVER if self._earlier is None else self._past[-RECENT_FAULTS // 2].began or 0
 
     def _current(self) -> list[FaultRecord]:
         return [fault.record() for fault in self._status.current]

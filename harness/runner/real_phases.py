@@ -182,7 +182,8 @@ class RealRun:
         ):
             self._measure_machine(now)
         if any(life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives):
-            objection = waiting.fatal_exit(self._recent_facts()) and waiting.fatal_exit(self._facts())
+            fatal_exit = partial(waiting.fatal_exit, since=self._faults.exits_settled_until())
+            objection = fatal_exit(self._recent_facts()) and fatal_exit(self._facts())
             if isinstance(objection, Violation):
                 self.crash, self._stopped = objection, HAD_A_VIOLATION
             elif objection is not None:

@@ -18,11 +18,12 @@ from splitbrain.checkers.values import listed
 from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
 from .attempts import FOREVER, Attempt
+from .facts import once_for_facts
 from .objections import Excuse
 from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ...backends.lives import Life, NodeRecord
     from .facts import Facts
@@ -55,16 +56,21 @@ class Harm(NamedTuple):
     cleared: int
 
 
-def harms(facts: Facts) -> Iterator[Harm]:
-    """Yield what the faults did to disks and to the cluster's membership, going by their actions."""
+@once_for_facts
+def harms(facts: Facts) -> Sequence[Harm]:
+    """Return what the faults did to disks and to the cluster's membership, going by their actions."""
+    found = []
     for fault in facts.faults:
         start = facts.injection_of(fault)
         if start is None:
             continue
         cleared = FOREVER if fault.cleared is None else fault.cleared
-        for action in fault.evidence:
-            if condition := _condition(action):
-                yield Harm(fault.fault, action["node"], condition, start, cleared)
+        found += [
+            Harm(fault.fault, action["node"], condition, start, cleared)
+            for action in fault.evidence
+            if (condition := _condition(action))
+        ]
+    return found
 
 
 def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
@@ -95,17 +101,16 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
             continue
         if harm.condition is Condition.IN_DOUBT:
             return harm  # nobody has added it again, and it may learn of its removal at any time
-        served_again = _served_again(facts, node, harm.cleared)
         if harm.condition in LEFT_ON_DISK:
             # Nodes that run in our runtime are tested for just this, so only servers may refuse.
-            is_affected = node.is_server and life.started <= served_again
+            is_affected = node.is_server and life.started <= _served_again(facts, node, harm.cleared)
         elif harm.condition is Condition.REMOVED:
             is_affected = life.started <= harm.cleared
         else:
             # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
             is_affected = life.had_bad_disk and life.started <= harm.cleared
         # A process may answer one more request while it is shutting down.
-        if is_affected and life.end <= served_again + SETTLE:
+        if is_affected and life.end <= _served_again(facts, node, harm.cleared) + SETTLE:
             return harm
     return None
 

@@ -70,12 +70,12 @@ class Rulings:
         return remarks
 
 
-def judge_exits(facts: Facts) -> Rulings:
-    """Rule on each process that has ended so far, in the order of time."""
+def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
+    """Rule on each process that has ended since some time, in the order of time."""
     rulings = Rulings()
     ended = [(life, node) for node in facts.nodes.values() for life in node.lives if life.ended is not None]
     for life, node in sorted(ended, key=lambda pair: pair[0].end):
-        ruling = _ruling(facts, node, life)
+        ruling = _ruling(facts, node, life) if life.end >= since else None
         if isinstance(ruling, str):
             rulings.allowed[f"{node.name} {ruling}"].append(life)
         elif ruling is not None:

@@ -27,6 +27,7 @@ from splitbrain.checkers.result import Violation
 
 from ...backends.lives import STEPS_PROTOCOL
 from ...verdict import Cause
+from .attempts import FOREVER
 from .exits import judge_exits, judge_staying_up
 from .keys import judge_keys
 from .objections import Doubt, Objection
@@ -52,12 +53,12 @@ class Next(Enum):
     """The run can't pass any more, and waiting would add nothing."""
 
 
-def fatal_exit(facts: Facts) -> Objection | None:
-    """Return the objection to an exit that has settled the verdict, if one has."""
+def fatal_exit(facts: Facts, since: int = -FOREVER) -> Objection | None:
+    """Return the objection to an exit that has settled the verdict, if one has since some time."""
     # Until a fault is fully injected its record lacks the actions that may excuse an exit.
     if any(fault.id in facts.injected and fault.began is None for fault in facts.faults):
         return None
-    for objection in judge_exits(facts).objections:
+    for objection in judge_exits(facts, since).objections:
         if isinstance(objection, Violation) or objection.cause is Cause.NEVER_CAME_UP:
             return objection
     return None
