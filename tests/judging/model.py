@@ -364,7 +364,10 @@ class Run:
         for turn in count():
             assert turn < 300, "a wait without a bound"
             facts = self.facts(recent=True)
-            if self.is_over or (waiting.fatal_exit(facts) and waiting.fatal_exit(self.facts())):
+            settled = self.records.exits_settled_until()
+            if self.is_over or (
+                waiting.fatal_exit(facts, settled) and waiting.fatal_exit(self.facts(), settled)
+            ):
                 self.is_over = True
                 return Next.STOP
             if (step := question(facts)) is Next.STOP:

@@ -1,7 +1,11 @@
 """A run waits for as long as the judge needs, and no longer."""
 
+from types import SimpleNamespace
+
+from splitbrain.faults.status import PlanStatus
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.waiting import Next
+from splitbrain.runner.fault_records import RECENT_FAULTS, FaultRecords
 from splitbrain.servers.adapter import LEADERS
 from tests.judging.stories import (
     CONFLICT,
@@ -126,6 +130,21 @@ def test_no_further_fault_comes_while_a_worker_is_idle():
         return waiting.between_faults(story, ns(6))
 
     assert (at(8, 7), at(65, 4), at(66, 4)) == (GO_ON, WAIT, DRAIN)
+
+
+def test_an_exit_whose_excuse_is_no_longer_recent_is_not_asked_again_but_a_new_one_is():
+    status = PlanStatus()
+    records, excused = FaultRecords(status), life(-1, 5.5, had_bad_disk=True)
+
+    def objection(*lives):
+        recent = facts(changed=[node("n2", *lives)], faults=records.recent(), now=1000)
+        return waiting.fatal_exit(recent, records.exits_settled_until())
+
+    pauses = [fault(10 * number, 10 * number + 1, name="pause") for number in range(1, 2 * RECENT_FAULTS)]
+    for record in (fault(action={"action": "FailCall"}), *pauses):
+        status.past.append(SimpleNamespace(record=lambda record=record: record))
+        assert objection(excused, life(6)) is None
+    assert objection(excused, life(6, 999)).kind == "CRASH"
 
 
 def test_a_crash_ends_the_run_once_no_fault_can_still_excuse_it():
