@@ -95,6 +95,11 @@ class MapServer(RaftNode):
             self.note_placed(before)
 
     def note_placed(self, before: list[str]) -> None:
-        """Note the new placement and the previous one."""
+        """Note the new placement and the previous one. It is committed, so the note waits for no disk.
+
+        The answer to an administrator doesn't wait either, and is checked against this note.
+        """
         known = self.state_machine
-        self.note("placed", number=known.number, groups=known.groups, owners=known.owners, before=before)
+        self.note(
+            "placed", number=known.number, groups=known.groups, owners=known.owners, before=before, after=None
+        )

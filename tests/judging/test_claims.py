@@ -109,6 +109,13 @@ def test_a_simulated_search_names_the_longest_outage_of_its_runs():
     assert "because too few nodes were up" in named
 
 
+@pytest.mark.slow
+def test_a_map_server_with_a_slow_disk_notes_a_join_before_it_confirms_it(tmp_path, capsys):
+    main(f"explore sharded-kv --seed 5000010 --runs 1 --store {tmp_path} --json".split())
+    verdict = json.loads(capsys.readouterr().out)
+    assert (verdict["valid_runs"], verdict["violations"]) == (1, [])
+
+
 def test_the_outage_of_an_extra_case_counts_for_its_seed():
     usual = RunResult(system="raft", started="", seed=2, verdict="valid")
     extra = replace(usual, extra_case=0, excused_outage=(4.0, "It was long."))
