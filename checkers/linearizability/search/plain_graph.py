@@ -70,6 +70,16 @@ def steps(calls: Calls, transitions: Transitions) -> Iterator[Step]:
                 waiting.append(target)
 
 
+def _cost(calls: Calls, step: Step) -> int:
+    """Let the cheapest path take crashed calls as seldom and as late as it can, as the other searches do.
+
+    Only in such an order does it not matter which element a crashed dequeue took, which no proof states.
+    """
+    if calls.returns[step.call] != FOREVER:
+        return 0
+    return 1 + sum(end != FOREVER for call, end in enumerate(calls.returns) if call not in step.source.done)
+
+
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
     """Decide one key, unless its graph is too large."""
     import networkx as nx  # it takes longer to import than most checks take
@@ -83,15 +93,16 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
         for step in steps(calls, transitions):
             budget.spend()
             if step.target is not None:
-                graph.add_edge(step.source, step.target, call=step.call)
+                graph.add_edge(step.source, step.target, call=step.call, weight=_cost(calls, step))
             if len(graph) > MAX_CONFIGURATIONS:
                 return Undecided(f"--method graph builds at most {MAX_CONFIGURATIONS:,} configurations")
     except BudgetExceeded as exceeded:
         return Undecided(f"{exceeded} was reached after {len(graph):,} configurations")
 
     reached = {configuration: next_return(calls, configuration) for configuration in graph}
-    furthest = max(graph, key=reached.__getitem__)
-    order = [graph.edges[edge]["call"] for edge in pairwise(nx.shortest_path(graph, START, furthest))]
+    costs = nx.single_source_dijkstra_path_length(graph, START)
+    furthest = max(graph, key=lambda configuration: (reached[configuration], -costs[configuration]))
+    order = [graph.edges[edge]["call"] for edge in pairwise(nx.dijkstra_path(graph, START, furthest))]
     if (end := reached[furthest]) == FOREVER:
         return Linearization(order)
 
