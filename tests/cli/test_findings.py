@@ -11,7 +11,7 @@ from splitbrain.main import main
 def shared_store(tmp_path_factory):
     """A store in which an exploration found something, and a run that can't be read."""
     store = tmp_path_factory.mktemp("findings") / "store"
-    explored = ["explore", "kv", "--bug", "ack-before-sync", "--runs", "1", "--jobs", "1"]
+    explored = ["explore", "kv", "--bug", "ack-before-sync", "--runs", "40", "--jobs", "1"]
     assert main([*explored, "--store", str(store)]) == 1
     (store / "kv" / "half" / "nodes").mkdir(parents=True)
     return store

@@ -18,7 +18,7 @@ STORE = '''
 
 from splitbrain.systems import KeyValueMachine, Node, Role, System
 
-from tests.simulation import settings
+from . import settings
 
 
 class Store(Node):

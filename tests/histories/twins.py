@@ -319,7 +319,7 @@ def questions_in(reason):
     """Return the answers to each question of an unknown verdict. An answer is a list of flags with values."""
     questions, answers = [], []
     for lead, flags in re.findall(
-        r"(If .*?|Otherwise), use (--.*?)\.(?= If | Otherwise,| As it was|$)", reason
+        r"(If .*?|Otherwise), use (--.*?)\.(?= If | Otherwise,| As it was| The verdict is|$)", reason
     ):
         answers.append(_pairs(flags))
         if lead.lower().endswith(("if not", "otherwise")):
@@ -418,9 +418,8 @@ def _is_true(reading, flag, text):
             own in ("none", "result") if function else set(roles[field].values()) <= {"none", "time"}
         )
     if flag == "--map":
-        return {"process": "client", "value": "argument"}.get(left, left) in roles[
-            field
-        ].values() or FLAGS.get(left) in meanings.get(field, {}).values()
+        role = {"process": "client", "value": "argument"}.get(left, left)
+        return role in roles.get(field, {}).values() or FLAGS.get(left) in meanings.get(field, {}).values()
     *where, word = left.split(":")
     named = [meanings.get(where[-1].rpartition(".")[2], {})] if where else meanings.values()
     return any(each.get(word) == right for each in named)
