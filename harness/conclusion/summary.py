@@ -155,7 +155,8 @@ def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
     if run is None or run.excused_outage is None:
         return ""
     _, sentence = run.excused_outage
-    return f"In the run of {run.system} on {run.backend} with seed {run.seed}: {sentence}"
+    where = f" on {run.backend}" if run.backend else ""
+    return f"In the run of {run.system}{where} with seed {run.seed}: {sentence}"
 
 
 def unrepeated_crash(tally: Tally) -> str:
