@@ -156,7 +156,7 @@ def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
         return ""
     _, sentence = run.excused_outage
     where = f" on {run.backend}" if run.backend else ""
-    return f"In the run of {run.system}{where} with seed {run.seed}: {sentence}"
+    return f"In a run of {run.system}{where} with seed {run.seed}: {sentence}"
 
 
 def unrepeated_crash(tally: Tally) -> str:

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ..checks import RecordedRun
     from ..rules.facts import Facts
 
-ENDED_SOON = "it ended by itself, too soon to be a violation"
-
 
 def excused_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
@@ -89,7 +87,7 @@ def _reason(facts: Facts, outage: Span) -> str:
     if not unclaimed:
         if len(during) > 1:
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
-        return ENDED_SOON
+        return "it ended by itself, too soon to be a violation"
     longest = max(unclaimed, key=lambda part: part.end - max(part.start, outage.start))
     active = [fault for fault in faults if fault.id in longest.active]
     under = f"under {listed([fault.id for fault in active])}"
@@ -107,11 +105,12 @@ def _simulated_reason(system: type[System], run: RecordedRun, outage: Span) -> s
         overlap = min(end, outage.end) - max(reach.time, outage.start)
         if overlap > 0 and not serving.sets(reach):
             lengths[_why_unclaimed(system, run.members, reach, "in that time")] += overlap
-    if lengths:
+    # The system may need its `recovery` after those parts. Even so, they must be most of the outage.
+    if lengths and 2 * (lengths.total() + system.recovery * SECOND) >= outage.end - outage.start:
         return max(lengths, key=lambda reason: lengths[reason])
     if any(middle < end for _, end in membership_changes(run.records, run.ended)):
-        return "a change of members left open which nodes make a quorum"
-    return ENDED_SOON
+        return "a simulated run that changes members demands service only after the last change"
+    return f"no nodes that {system.name} can serve with were undisturbed for long enough to prove a stall"
 
 
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
