@@ -59,8 +59,13 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
     results: list[Violation | None] = []
     for changed in SETS:
         requests = [seen for seen in confirmed if seen["body"].get("type") in (changed.add, changed.remove)]
-        if requests and (versions := _versions(run, changed)):
-            results += [_refute(seen["body"], seen["outcome"], changed, versions) for seen in requests]
+        for node in dict.fromkeys(seen["outcome"]["node"] for seen in requests):
+            versions = _versions(run, changed, node)
+            results += [
+                _refute(seen["body"], seen["outcome"], changed, versions)
+                for seen in requests
+                if versions and seen["outcome"]["node"] == node
+            ]
     if not results:
         return []
     violations = [violation for violation in results if violation]
@@ -68,9 +73,12 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
     return [CheckResult(CHECK, not violations, "notes", reason, violations)]
 
 
-def _versions(run: Run, changed: AdministeredSet) -> list[Version]:
+def _versions(run: Run, changed: AdministeredSet, node: str) -> list[Version]:
+    """Return the versions that the group of a node has noted. Each group numbers its own."""
+    groups = {member.name: (member.role, member.group) for member in run.members}
+    notes = [note for note in run.known(changed.note) if groups.get(note.node) == groups.get(node)]
     versions: dict[int, Version] = {}
-    for note in sorted(run.known(changed.note), key=lambda note: note.time):
+    for note in sorted(notes, key=lambda note: note.time):
         number, elements = note.fields.get(changed.number), note.fields.get(changed.elements)
         if type(number) is int and isinstance(elements, list | tuple):
             margin = run.margins.get(note.node, 0)

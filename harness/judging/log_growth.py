@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
 CHECK, KIND = "bounded-log", "GROWTH"
+FIELDS = ("length", "threshold")
+"""A note of that name without these numbers is the system's own."""
 
 
 def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
@@ -26,7 +28,7 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
             f"{system.name} claims a bounded log, so it needs a whole number as its setting {SETTINGS[0]}."
         )
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
-    notes = list(run.known(NOTE))
+    notes = [note for note in run.known(NOTE) if all(type(note.fields.get(name)) is int for name in FIELDS)]
     if not notes:
         return []
     worst = max(notes, key=lambda note: note.fields["length"] - limit_for(note.fields["threshold"]))

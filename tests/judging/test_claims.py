@@ -20,6 +20,7 @@ from splitbrain.search.task import Task, worst_of
 from splitbrain.search.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
 from splitbrain.systems import Role
+from splitbrain.systems.contract import Member
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.promise import NodeNote, Run
@@ -62,7 +63,7 @@ def test_a_log_that_grows_across_restarts_breaks_the_claim(node_class, valid):
         settings = {"compact_after": 60}
         bounded_log = True
 
-    node, notes = OneNode(Claiming), []
+    node, notes = OneNode(Claiming), [NodeNote("n1", 0, 0, "log-length", {"bytes": 7})]
     for client in range(8):
         for number in range(40):
             node.hear(f"c{client}", "write", msg_id=number, key="k", value=number)
@@ -70,6 +71,21 @@ def test_a_log_that_grows_across_restarts_breaks_the_claim(node_class, valid):
         node = node.kill()
     [result] = check_log_growth(Claiming, Run(Claiming.members(), (), {"n1": notes}))
     assert result.valid is valid
+
+
+def test_the_members_of_another_group_say_nothing_about_a_change():
+    members = [Member(f"{group}1", "server", group, {}) for group in "ab"]
+    notes = {
+        node: [NodeNote(node, 0, 0, "members-committed", {"index": index, "members": [node]})]
+        for node, index in (("a1", 200), ("b1", 90))
+    }
+    for kind, valid in (("add_server", True), ("remove_server", False)):
+        outcome = {"node": "b1", "asked_at": 10, "answered_at": 20}
+        seen = {"body": {"type": kind, "server": "b1"}, "outcome": outcome}
+        [result] = check_administration(
+            Run(members, (), notes), [FaultRecord("m", "membership", evidence=(seen,))]
+        )
+        assert result.valid is valid
 
 
 def simulated(tmp_path, capsys, system, *faults):
@@ -105,7 +121,7 @@ def test_a_simulated_search_names_the_longest_outage_of_its_runs():
         search.add(task.run(space, {}, seed, case))
     assert search.longest_outage.excused_outage[0] == pytest.approx(9, abs=1)
     named = verdict_of(search, {})["longest_outage"]
-    assert named.startswith("In the run of kv with seed 1: ")
+    assert named.startswith("In a run of kv with seed 1: ")
     assert "because too few nodes were up" in named
 
 
