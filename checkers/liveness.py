@@ -32,7 +32,7 @@ from splitbrain.systems.contract import SECOND
 from .result import CheckResult, Violation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
 
 CHECKER = "liveness"
@@ -72,12 +72,18 @@ class _Stall(NamedTuple):
 
 
 def check_liveness(
-    healthy: Iterable[HealthySpan], history: History, bound: int, waits: Sequence[str] = ()
+    healthy: Iterable[HealthySpan],
+    history: History,
+    bound: int,
+    waits: Sequence[str] = (),
+    *,
+    lost: Collection[int] = (),
 ) -> CheckResult:
     """Decide whether operations were served within `bound` nanoseconds whenever the nodes were healthy.
 
     `waits` are sentences on which node waits for which; they are copied into the evidence. The result is
-    unknown if nothing was served and no client waited long enough, since nothing was tested.
+    unknown if nothing was served and no client waited long enough, since nothing was tested. `lost` has the
+    indexes of operations that no healthy node may have seen, which therefore don't count as waiting.
 
     Raises:
         ValueError: the bound is not positive.
@@ -85,7 +91,7 @@ def check_liveness(
     if bound <= 0:
         raise ValueError(f"The liveness bound must be positive, not {bound} ns.")
     spans = [span for span in healthy if span.start < span.end]
-    asked = _asked(history)
+    asked = [call for call in _asked(history) if call.number not in lost]
     successes = sorted(
         (call for call in asked if call.ok and call.end is not None), key=attrgetter("end", "number")
     )

@@ -30,7 +30,7 @@ from .rules.exits import crash
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.thresholds import simulated_patience
 from .simulated_keys import check_keys
-from .simulated_nodes import check_nodes
+from .simulated_nodes import check_nodes, lost_with_their_node
 from .symptoms import with_symptoms
 
 if TYPE_CHECKING:
@@ -188,8 +188,11 @@ def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     if not spans:
         return []
     result = check_liveness(spans, recorded.history, bound, recorded.waits)
+    homes = list(islice(cycle(resolved.system.served_by(recorded.members)), recorded.concurrency))
+    if result.valid is False and (lost := lost_with_their_node(recorded.history, homes, recorded.reach)):
+        again = check_liveness(spans, recorded.history, bound, recorded.waits, lost=lost)
+        result = result if again.valid is False else again  # a stall that stands keeps all its evidence
     if result.valid is True and resolved.workload.model:
-        homes = list(islice(cycle(resolved.system.served_by(recorded.members)), recorded.concurrency))
         first_fault = next((each.time for each in recorded.errors if each.silent or each.impaired), ended)
         # A span names only those nodes that were healthy throughout, so one that came back needs its own.
         healed = recorded.errors[-1:]

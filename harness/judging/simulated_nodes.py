@@ -7,7 +7,7 @@ that is proved or refuted (`simulation/stuck_nodes.py`).
 
 from __future__ import annotations
 
-from itertools import product
+from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Violation
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.liveness import HealthySpan
     from splitbrain.histories import History
+
+    from ..spec.reach import Reach
 
 CHECKER = "nodes"
 NODES_IN_A_HANDOVER = 2
@@ -52,6 +54,23 @@ def check_nodes(
             violation = _violation(proof)
             return [CheckResult(CHECKER, False, "healthy spans", violation.summary, [violation])]
     return []
+
+
+def lost_with_their_node(history: History, homes: Sequence[str], reaches: Sequence[Reach]) -> set[int]:
+    """Return the indexes of the operations that timed out after their client's node had gone down.
+
+    A client may not repeat such a request elsewhere, so it says nothing about the other nodes.
+    """
+    went_down: dict[str, list[int]] = {home: [] for home in homes}
+    for before, after in pairwise(reaches):
+        for node in went_down.keys() & ({*after.silent} - {*before.silent}):
+            went_down[node].append(after.time)
+    return {
+        op.index
+        for op in (history if homes else ())
+        if op.status == "info" and op.time is not None and op.end_time is not None
+        if any(op.time <= time <= op.end_time for time in went_down[homes[op.process % len(homes)]])
+    }
 
 
 def attempts_by_home(history: History, homes: Sequence[str]) -> Attempts:

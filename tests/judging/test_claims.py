@@ -132,6 +132,14 @@ def test_a_map_server_with_a_slow_disk_notes_a_join_before_it_confirms_it(tmp_pa
     assert (verdict["valid_runs"], verdict["violations"]) == (1, [])
 
 
+@pytest.mark.slow
+def test_requests_that_died_with_their_node_prove_no_stall_of_the_others(tmp_path, capsys):
+    """In this seed's tiny case, each request of the only client crashes its node."""
+    main(f"explore quorum-kv --seed 9100254 --runs 1 --store {tmp_path} --json".split())
+    verdict = json.loads(capsys.readouterr().out)
+    assert (verdict["valid_runs"], verdict["violations"]) == (1, [])
+
+
 def test_the_outage_of_an_extra_case_counts_for_its_seed():
     usual = RunResult(system="raft", started="", seed=2, verdict="valid")
     extra = replace(usual, extra_case=0, excused_outage=(4.0, "It was long."))
