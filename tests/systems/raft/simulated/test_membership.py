@@ -154,7 +154,7 @@ def change_at_random(cluster, seconds):
 def test_changes_at_random_amid_faults_break_no_invariant(make_cluster, part):
     """Figure 3 holds through changes, crashes, partitions and snapshots, and changes get done afterwards."""
     seen = set()
-    for seed in range(4 * part, 4 * part + 4):
+    for seed in range(8 * part, 8 * part + 8):
         cluster = make_cluster(seed=seed, snapshot_after=(3, 1000)[seed % 2])
         cluster.add_clients(3)
         change_at_random(cluster, 3)
