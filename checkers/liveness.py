@@ -83,7 +83,8 @@ def check_liveness(
 
     `waits` are sentences on which node waits for which; they are copied into the evidence. The result is
     unknown if nothing was served and no client waited long enough, since nothing was tested. `lost` has the
-    indexes of operations that no healthy node may have seen, which therefore don't count as waiting.
+    indexes of timeouts that no healthy node may have seen. A stall needs enough other operations that waited.
+    A pass that rests on this says so, and its certificate lists them.
 
     Raises:
         ValueError: the bound is not positive.
@@ -91,17 +92,21 @@ def check_liveness(
     if bound <= 0:
         raise ValueError(f"The liveness bound must be positive, not {bound} ns.")
     spans = [span for span in healthy if span.start < span.end]
-    asked = [call for call in _asked(history) if call.number not in lost]
+    asked = _asked(history)
     successes = sorted(
         (call for call in asked if call.ok and call.end is not None), key=attrgetter("end", "number")
     )
     served = [_served(span, successes, bound) for span in spans]
-    stalls = _distinct(
-        stall
-        for span, answers in zip(spans, served, strict=True)
-        for stall in _stalls(span, answers, asked, bound)
-    )
-    if stalls:
+
+    def stalls_among(calls: Sequence[_Asked]) -> Iterator[_Stall]:
+        for span, answers in zip(spans, served, strict=True):
+            yield from _stalls(span, answers, calls, bound)
+
+    suspected = list(stalls_among(asked))
+    proved = stalls_among([call for call in asked if call.number not in lost]) if lost else suspected
+    # A stall that stands is reported with all operations that waited in it.
+    standing = {(stall.span, stall.start) for stall in proved}
+    if stalls := _distinct(stall for stall in suspected if (stall.span, stall.start) in standing):
         violations = [_violation(stall, history, bound, waits) for stall in stalls]
         return CheckResult(
             CHECKER,
@@ -116,23 +121,25 @@ def check_liveness(
     if not answered:
         return CheckResult(CHECKER, "unknown", METHOD, _untested(spans, bound), operations=len(history))
     counted = "1 operation was" if len(answered) == 1 else f"{len(answered)} operations were"
+    certificate: dict[str, Any] = {
+        "kind": "progress",
+        "bound": bound,
+        "spans": [
+            {**_as_json(span), "served": len(answers)} for span, answers in zip(spans, served, strict=True)
+        ],
+    }
+    reason = f"{counted} served while enough nodes were healthy"
+    if suspected:
+        certificate["lost"] = sorted(history.invoke[index] for index in lost)
+        longest = max(stall.end - stall.start for stall in suspected)
+        reason += (
+            f". An outage of {_seconds(longest)} proves no stall, since requests that were lost with "
+            f"their node don't count as waiting ({len(lost):,} in this run)."
+        )
+    else:
+        reason += f", and no outage reached the limit of {_seconds(bound)}."
     return CheckResult(
-        CHECKER,
-        valid=True,
-        method=METHOD,
-        reason=(
-            f"{counted} served while enough nodes were healthy, and no outage reached the limit of "
-            f"{_seconds(bound)}."
-        ),
-        certificate={
-            "kind": "progress",
-            "bound": bound,
-            "spans": [
-                {**_as_json(span), "served": len(answers)}
-                for span, answers in zip(spans, served, strict=True)
-            ],
-        },
-        operations=len(history),
+        CHECKER, valid=True, method=METHOD, reason=reason, certificate=certificate, operations=len(history)
     )
 
 

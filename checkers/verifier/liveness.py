@@ -11,14 +11,15 @@ healthy in the named spans, since a history can't show that. In a span from s on
 
 A progress certificate holds if no stall begins at a span's start or at the completion of an operation
 that counts, wherever it ends. Then none exists, since a stall can be extended backwards until it meets an
-operation that counts.
+operation that counts. It may list timeouts as `lost`. It then assumes that they went down with their node,
+so that no healthy node saw them, and they are not taken as open.
 
 The certificates, with times in nanoseconds:
 
     {"kind": "stall", "bound": 9000000000, "span": {"start": ..., "end": ..., "nodes": ["n1", "n2"]},
      "from": 4200000000, "to": 13200000000, "operations": [61, 64, ...]}
     {"kind": "progress", "bound": 9000000000,
-     "spans": [{"start": ..., "end": ..., "nodes": [...], "served": 34}, ...]}
+     "spans": [{"start": ..., "end": ..., "nodes": [...], "served": 34}, ...], "lost": [12, ...]}
 """
 
 from __future__ import annotations
@@ -96,7 +97,8 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
     bound, spans = _bound(certificate), certificate.get("spans")
     if not isinstance(spans, list) or not spans:
         raise RejectedError("The certificate's `spans` must be a list of at least one healthy span.")
-    operations = list(history)
+    lost = _lost(certificate, history)
+    operations = [operation for operation in history if operation.invoke not in lost]
     total = 0
     for each in spans:
         span = _span(each)
@@ -119,15 +121,25 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
                 )
     if not total:
         raise RejectedError("No operation was served while enough nodes were healthy, so nothing was tested.")
+    also = f", and {plural(len(lost), 'request')} never reached them" if lost else ""
     return Verification(
         holds=True,
         reason=(
             f"Operations were served in {plural(len(spans), 'period')} in which enough nodes were healthy, "
             f"and no outage reached the limit of {_seconds(bound)}. Assumed: the nodes really were healthy "
-            "then, which a history can't confirm."
+            f"then{also}, which a history can't confirm."
         ),
         checked=total,
     )
+
+
+def _lost(certificate: Mapping[str, Any], history: History) -> set[int]:
+    """Return the positions in `lost`. An operation that was answered or refused was not lost."""
+    listed = certificate.get("lost", [])
+    timeouts = {operation.invoke for operation in history if operation.status == "info"} if listed else ()
+    if not isinstance(listed, list) or not all(type(place) is int and place in timeouts for place in listed):
+        raise RejectedError("The certificate's `lost` must list the positions of operations that timed out.")
+    return set(listed)
 
 
 def _stalled(operations: Iterable[Operation], start: int, end: int, bound: int, budget: Budget) -> int | None:

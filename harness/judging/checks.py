@@ -190,8 +190,7 @@ def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     result = check_liveness(spans, recorded.history, bound, recorded.waits)
     homes = list(islice(cycle(resolved.system.served_by(recorded.members)), recorded.concurrency))
     if result.valid is False and (lost := lost_with_their_node(recorded.history, homes, recorded.reach)):
-        again = check_liveness(spans, recorded.history, bound, recorded.waits, lost=lost)
-        result = result if again.valid is False else again  # a stall that stands keeps all its evidence
+        result = check_liveness(spans, recorded.history, bound, recorded.waits, lost=lost)
     if result.valid is True and resolved.workload.model:
         first_fault = next((each.time for each in recorded.errors if each.silent or each.impaired), ended)
         # A span names only those nodes that were healthy throughout, so one that came back needs its own.

@@ -43,10 +43,10 @@ def healthy(start, end, nodes=NODES):
     return HealthySpan(int(start * SECOND), int(end * SECOND), nodes)
 
 
-def check(spans, operations):
+def check(spans, operations, lost=()):
     """Check, and have the verifier re-check whatever certificate comes out."""
     told = history(*operations)
-    result = check_liveness(spans, told, BOUND, WAITS)
+    result = check_liveness(spans, told, BOUND, WAITS, lost=lost)
     for violation in result.violations:
         verification = verify(violation.evidence["certificate"], told)
         assert verification.holds is True, verification.reason
@@ -237,3 +237,27 @@ def _served(told, span):
         and (each.time >= span.start or each.end_time >= span.start + BOUND // 2)
         for each in told
     )
+
+
+def test_a_pass_that_rests_on_lost_requests_says_so_and_has_a_proof():
+    operations = [Op(0, 1), Op(2, 14, "info"), Op(15, 16)]
+    assert check([healthy(0, 20)], operations).valid is False
+    result = check([healthy(0, 20)], operations, lost={1})
+    assert (result.valid, result.certificate["lost"]) == (True, [2])
+    assert "proves no stall" in result.reason
+    assert "1 request never reached them" in verify(result.certificate, history(*operations)).reason
+
+
+def test_only_the_stall_that_stands_without_the_lost_requests_is_reported():
+    operations = [Op(0, 1), Op(2, 14, "info"), Op(15, 16), Op(17, 30, "info"), Op(18, 30, "info")]
+    [violation] = check([healthy(0, 40)], operations, lost={1, 3}).violations
+    assert (violation.evidence["from"], len(violation.evidence["waiting"])) == (16 * SECOND, 2)
+
+
+@pytest.mark.parametrize("listed", [[2], [0], [99], [[2]], 2, None])
+def test_a_certificate_cannot_call_a_refused_request_lost(listed):
+    result = check([healthy(0, 20)], [Op(0, 1), Op(2, 14, "info"), Op(15, 16)], lost={1})
+    refused = history(Op(0, 1), Op(2, 14, "fail"), Op(15, 16))
+    verification = verify({**result.certificate, "lost": listed}, refused)
+    assert verification.holds is False
+    assert "that timed out" in verification.reason
