@@ -15,8 +15,7 @@ relative path in such a name is resolved beside the file of the class or plan th
 A class that is already loaded can be lent under its reference (`lending`). Lookups then return that class and
 not a second copy of its file, which a test needs for a class in its own module.
 
-Every class is validated for its kind, so that a mistake gives an error message before anything is deployed,
-and not a traceback afterwards.
+Every class that is found is validated for its kind (`kinds.py`).
 
 The entry point groups are `splitbrain.systems`, `.servers`, `.workloads`, `.models`, `.promises`, `.faults`
 and `.engines`; docs/examples/pyproject.toml registers some names. What happens if a user's code fails:
@@ -46,9 +45,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import importlib.util
-import inspect
 import os
-import re
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
@@ -59,21 +56,22 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..compat.moved import REGISTERED
 from ..errors import HarnessError, UsageError, meant
 from .allowed_code import admit, allow
+from .kinds import KINDS, NODE, is_a, validated
 from .siblings import siblings_of
 from .source_files import declaring, is_ours, is_path, line_of, load_file, package_of, roots_of, source_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
     from importlib.metadata import EntryPoint
 
 LENT: ContextVar[Mapping[tuple[str, str], type]] = ContextVar("LENT", default=MappingProxyType({}))
 """The currently lent classes, by kind and reference."""
 
-NODE, BARE = "splitbrain.systems.contract:BaseNode", "splitbrain.systems.system"
-"""The base of node classes that can be used as a system, and the module that wraps them."""
+BARE = "splitbrain.systems.system"
+"""The module that makes a system of a node class."""
 
 PROGRAM, PROGRAMS = "splitbrain.systems.program:Program", "splitbrain.maelstrom.system"
-"""The same for programs that speak Maelstrom's protocol."""
+"""The base of programs that speak Maelstrom's protocol, and the module that makes a system of one."""
 
 DESCRIBED = "splitbrain.servers.described"
 """The module that makes a system of a TOML file."""
@@ -96,51 +94,6 @@ LOCKSTEP = "splitbrain.systems.lockstep.executable"
 """The module that makes a system of a lockstep program."""
 
 ABBREVIATIONS = {("systems", "2pc"): "two-phase-commit", ("systems", "3pc"): "three-phase-commit"}
-
-NAME = "a name of letters, digits, '-', '_' and '.'"
-PLAIN = re.compile(r"\w[\w.-]*")
-"""Names are used as folder names, so `../../x` must not match."""
-TEXT = "a string"
-TEXTS = "a non-empty tuple of strings"
-METHOD = "a method"
-ROLES = "a dict of roles, such as {'server': Role(MyNode, 3)}"
-CLIENT = "a Requests(...) or a subclass of Client"
-
-
-@dataclass(frozen=True)
-class Kind:
-    """The requirements on a class of one kind: its base class and the attributes it must define.
-
-    Classes are named, not imported, because this module is below those that define most of them.
-    """
-
-    word: str
-    base: str
-    attributes: Mapping[str, str]
-
-
-INSTEAD = {"step": "next_states"}
-"""Alternative attributes: a nondeterministic model defines `next_states` instead of `step`."""
-KINDS: Mapping[str, Kind] = {
-    "systems": Kind(
-        "system",
-        "splitbrain.systems.system:System",
-        {"name": NAME, "summary": TEXT, "roles": ROLES, "client": CLIENT, "workloads": TEXTS},
-    ),
-    "workloads": Kind(
-        "workload",
-        "splitbrain.workloads.base:Workload",
-        {"name": NAME, "summary": TEXT, "functions": TEXTS, "generator": METHOD},
-    ),
-    "models": Kind("model", "splitbrain.checkers.models.base:Model", {"name": NAME, "step": METHOD}),
-    "promises": Kind("property", "splitbrain.systems.promise:Promise", {"name": NAME, "summary": TEXT}),
-    "engines": Kind("database engine", "splitbrain.sql.engines:Engine", {"name": NAME, "connect": METHOD}),
-    "faults": Kind(
-        "fault",
-        "splitbrain.faults.base:Fault",
-        {"name": NAME, "summary": TEXT, "draw": METHOD, "begin": METHOD},
-    ),
-}
 
 
 @dataclass(frozen=True)
@@ -214,13 +167,13 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
     name = current_name(kind, name)
     lent = LENT.get().get((kind, name))
     if lent is not None:
-        value = _fitting(kind, lent, name)
+        value = validated(kind, lent, name)
         return Plugin(value.name, name, None, value)
     name = f"{name}:Servers" if kind == "systems" and name.lower().endswith(".toml") else name
     is_project = name.lower().endswith((".yaml", ".yml"))
     if kind == "systems" and (is_project or _is_executable(name)):
         module = importlib.import_module(COMPOSE if is_project else PROGRAMS)
-        return (module.find_project if is_project else module.find_executable)(name)  # type: ignore[no-any-return]  # see `Kind`
+        return (module.find_project if is_project else module.find_executable)(name)  # type: ignore[no-any-return]  # see `kinds.Kind`
     if ":" in name:
         return _from_reference(kind, name, beside)
     word = KINDS[kind].word
@@ -235,7 +188,7 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
                     f"The {word} {name!r} is registered as {point.value}, which can't be loaded: "
                     f"{type(error).__name__}: {error}."
                 ) from error
-            value = _fitting(kind, value, point.value)
+            value = validated(kind, value, point.value)
             if not is_ours(value):
                 allow(package_of(Path(source_of(value)))[0])  # installing a plug-in allows what it names
             return Plugin(name, point.value, None, value)
@@ -433,71 +386,10 @@ def _attribute(module: Any, attribute: str, reference: str, kind: str) -> Any:
         classes = [name for name, found in vars(module).items() if isinstance(found, type)]
         hint = meant(attribute, classes)
         raise UsageError(f"There is no class {attribute!r} in {place} to use as a {KINDS[kind].word}{hint}.")
-    if kind == "systems" and _is_a(value, NODE):
-        module, wrap = (PROGRAMS, "of_class") if _is_a(value, PROGRAM) else (BARE, "system_of")
+    if kind == "systems" and is_a(value, NODE):
+        module, wrap = (PROGRAMS, "of_class") if is_a(value, PROGRAM) else (BARE, "system_of")
         value = getattr(importlib.import_module(module), wrap)(value)
-    return _fitting(kind, value, reference)
-
-
-def _fitting(kind: str, value: Any, reference: str) -> Any:
-    """Return the class if it meets the requirements of its kind, or raise `UsageError`."""
-    wanted = KINDS[kind]
-    if kind == "promises" and isinstance(value, type):
-        value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
-    if not isinstance(value, type) or not _is_a(value, wanted.base):
-        others = [each.word for each in KINDS.values() if _is_a(value, each.base)]
-        mismatch = f"it is a {others[0]}, not a" if others else "it is not a"
-        base = wanted.base.replace(":", ".")
-        raise UsageError(f"{reference} can't be used as a {wanted.word}: {mismatch} subclass of {base}.")
-    for name, form in wanted.attributes.items():
-        if not any(_has(value, each, form, wanted.base) for each in (name, INSTEAD.get(name, name))):
-            found = getattr(value, name, None)
-            given = "" if found is None or inspect.isfunction(found) else f", not {found!r}"
-            raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{given}.")
-    return value
-
-
-def _is_a(value: Any, base: str) -> bool:
-    return isinstance(value, type) and issubclass(value, _class(base))
-
-
-def _has(value: type, name: str, form: str, base: str) -> bool:
-    found = getattr(value, name, None)
-    if form == METHOD:
-        return callable(found) and found is not getattr(_class(base), name)
-    return _FORMS[form](found)
-
-
-def _is_text(value: Any) -> bool:
-    return isinstance(value, str) and bool(value)
-
-
-def _is_role(value: Any) -> bool:
-    return isinstance(value, _class("splitbrain.systems.topology:Role")) and _is_a(
-        getattr(value, "node", None), NODE
-    )
-
-
-def _is_client(value: Any) -> bool:
-    return isinstance(value, _class("splitbrain.systems.client:Requests")) or _is_a(
-        value, "splitbrain.systems.contract:Client"
-    )
-
-
-_FORMS: Mapping[str, Callable[[Any], bool]] = {
-    NAME: lambda value: isinstance(value, str) and PLAIN.fullmatch(value) is not None,
-    TEXT: _is_text,
-    TEXTS: lambda value: isinstance(value, tuple) and bool(value) and all(map(_is_text, value)),
-    ROLES: lambda value: isinstance(value, dict) and bool(value) and all(map(_is_role, value.values())),
-    CLIENT: _is_client,
-}
-
-
-def _class(reference: str) -> type:
-    place, _, attribute = reference.partition(":")
-    found = getattr(importlib.import_module(place), attribute)
-    assert isinstance(found, type)
-    return found
+    return validated(kind, value, reference)
 
 
 def _place(value: type, error: BaseException) -> str:

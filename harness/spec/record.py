@@ -30,7 +30,7 @@ from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..faults.occurrence import FaultRecord
-from ..plugins.registry import PLAIN
+from ..plugins.kinds import PLAIN
 from ..store.directory import RECORD_VERSION, RunDirectory
 from ..store.recognise import is_sql_witness
 from ..support.typed_json import Count, from_json, load_json, to_json

@@ -1,0 +1,129 @@
+"""The kinds of plug-in, and what a class of each kind must have.
+
+A class is validated when it is found, so that a mistake gives an error message before anything is deployed,
+and not a traceback afterwards.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+NODE = "splitbrain.systems.contract:BaseNode"
+"""The base of node classes."""
+
+# The forms that an attribute may have to take, as an error message describes them.
+NAME = "a name of letters, digits, '-', '_' and '.'"
+PLAIN = re.compile(r"\w[\w.-]*")
+"""Names are used as folder names, so `../../x` must not match."""
+TEXT = "a string"
+TEXTS = "a non-empty tuple of strings"
+METHOD = "a method"
+ROLES = "a dict of roles, such as {'server': Role(MyNode, 3)}"
+CLIENT = "a Requests(...) or a subclass of Client"
+
+
+@dataclass(frozen=True)
+class Kind:
+    """The requirements on a class of one kind: its base class and the attributes it must define.
+
+    Classes are named, not imported, because this module is below those that define most of them.
+    """
+
+    word: str
+    base: str
+    attributes: Mapping[str, str]
+
+
+INSTEAD = {"step": "next_states"}
+"""Alternative attributes: a nondeterministic model defines `next_states` instead of `step`."""
+KINDS: Mapping[str, Kind] = {
+    "systems": Kind(
+        "system",
+        "splitbrain.systems.system:System",
+        {"name": NAME, "summary": TEXT, "roles": ROLES, "client": CLIENT, "workloads": TEXTS},
+    ),
+    "workloads": Kind(
+        "workload",
+        "splitbrain.workloads.base:Workload",
+        {"name": NAME, "summary": TEXT, "functions": TEXTS, "generator": METHOD},
+    ),
+    "models": Kind("model", "splitbrain.checkers.models.base:Model", {"name": NAME, "step": METHOD}),
+    "promises": Kind("property", "splitbrain.systems.promise:Promise", {"name": NAME, "summary": TEXT}),
+    "engines": Kind("database engine", "splitbrain.sql.engines:Engine", {"name": NAME, "connect": METHOD}),
+    "faults": Kind(
+        "fault",
+        "splitbrain.faults.base:Fault",
+        {"name": NAME, "summary": TEXT, "draw": METHOD, "begin": METHOD},
+    ),
+}
+
+
+def validated(kind: str, value: Any, reference: str) -> Any:
+    """Return the class if it meets the requirements of its kind, or raise `UsageError`."""
+    wanted = KINDS[kind]
+    if kind == "promises" and isinstance(value, type):
+        value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
+    if not isinstance(value, type) or not is_a(value, wanted.base):
+        others = [each.word for each in KINDS.values() if is_a(value, each.base)]
+        mismatch = f"it is a {others[0]}, not a" if others else "it is not a"
+        base = wanted.base.replace(":", ".")
+        raise UsageError(f"{reference} can't be used as a {wanted.word}: {mismatch} subclass of {base}.")
+    for name, form in wanted.attributes.items():
+        if not any(_has(value, each, form, wanted.base) for each in (name, INSTEAD.get(name, name))):
+            found = getattr(value, name, None)
+            given = "" if found is None or inspect.isfunction(found) else f", not {found!r}"
+            raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{given}.")
+    return value
+
+
+def is_a(value: Any, base: str) -> bool:
+    """Return whether a value is a subclass of the class that `base` names as "module:Class"."""
+    return isinstance(value, type) and issubclass(value, _class(base))
+
+
+def _has(value: type, name: str, form: str, base: str) -> bool:
+    found = getattr(value, name, None)
+    if form == METHOD:
+        return callable(found) and found is not getattr(_class(base), name)
+    return _FORMS[form](found)
+
+
+def _is_text(value: Any) -> bool:
+    return isinstance(value, str) and bool(value)
+
+
+def _is_role(value: Any) -> bool:
+    return isinstance(value, _class("splitbrain.systems.topology:Role")) and is_a(
+        getattr(value, "node", None), NODE
+    )
+
+
+def _is_client(value: Any) -> bool:
+    return isinstance(value, _class("splitbrain.systems.client:Requests")) or is_a(
+        value, "splitbrain.systems.contract:Client"
+    )
+
+
+_FORMS: Mapping[str, Callable[[Any], bool]] = {
+    NAME: lambda value: isinstance(value, str) and PLAIN.fullmatch(value) is not None,
+    TEXT: _is_text,
+    TEXTS: lambda value: isinstance(value, tuple) and bool(value) and all(map(_is_text, value)),
+    ROLES: lambda value: isinstance(value, dict) and bool(value) and all(map(_is_role, value.values())),
+    CLIENT: _is_client,
+}
+
+
+def _class(reference: str) -> type:
+    place, _, attribute = reference.partition(":")
+    found = getattr(importlib.import_module(place), attribute)
+    assert isinstance(found, type)
+    return found
