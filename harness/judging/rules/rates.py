@@ -8,11 +8,9 @@ that does not serve under a fault which it claims to tolerate.
     group      the attempts that are compared: of one kind or of all, through one node or through all
     rise       a group whose share of failures is higher in a window than in the baseline
 
-A node that never serves a kind of operation, as a follower may, is no evidence either way. Any other failure
-is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py` is still
-waiting for it. Or the node has no role, and enough other nodes served meanwhile. A rise counts if it lasts,
-and if chance does not explain it. It is a violation only if it outlasts the patience and leaves no doubt.
-Otherwise it makes the run unknown.
+`counted_attempts.py` says which failures are set aside. A rise of the others counts if it lasts, and if
+chance does not explain it. It is a violation only if it outlasts the patience and leaves no doubt. Otherwise
+it makes the run unknown.
 
 A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
 window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
@@ -21,11 +19,8 @@ as long, or while they only hit clients that are slow to connect.
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from itertools import groupby
-from operator import attrgetter
 from statistics import median
 from typing import TYPE_CHECKING
 
@@ -34,10 +29,11 @@ from splitbrain.checkers.values import listed
 
 from ...verdict import Aside, Cause
 from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors, errors_as_evidence
+from .counted_attempts import back_at, baseline_of, counted_in, has_failures, without_broken_keys
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import able_to_serve, owes_service, serving_at_once
+from .service import owes_service
 from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
@@ -59,7 +55,6 @@ from .timeline import OwedSpan, owed_now, owed_spans
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ...faults.occurrence import FaultRecord
 
 PARTS_OF_A_DOUBT, PARTS_OF_A_PROOF = 2, 4
 """A rise lasts if it shows in each of so many equal parts of its window. One burst of errors does not."""
@@ -144,11 +139,11 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
     reasons: Counter[str] = Counter()
     for span in owed_spans(facts) if owes_service(facts) else ():
         window = Span(span.start, span.end)
-        if not _has_failures(facts, window, span.nodes):
+        if not has_failures(facts, window, span.nodes):
             continue
-        counted = {id(attempt) for attempt in _counted(facts, window, span.nodes)}
+        counted = {id(attempt) for attempt in counted_in(facts, window, span.nodes)}
         for node in span.nodes & facts.attempts.by_node.keys():
-            back = _back_at(facts, node, window)
+            back = back_at(facts, node, window)
             for attempt in facts.attempts.by_node[node].within(span.start, span.end):
                 if attempt.served:
                     continue
@@ -179,8 +174,8 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     if span is None:
         return None
     since_change = Span(span.changed, span.end)
-    recent = _recent(_counted(facts, since_change, span.nodes), span)
-    rises = _rises(facts, _without_broken_keys(recent), since_change, span.nodes)
+    recent = _recent(counted_in(facts, since_change, span.nodes), span)
+    rises = _rises(facts, without_broken_keys(recent), since_change, span.nodes)
     suspected = [rise for rise in rises if rise.is_unheard_of or rise.chance < SUSPECTED_RISE]
     if not suspected and not _has_just_come_back(facts, span):
         return None
@@ -238,8 +233,8 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
     clear = [
         rise
         for window in _windows(span)
-        if _has_failures(facts, window, span.nodes)
-        for rise in _rises(facts, _counted(facts, window, span.nodes), window, span.nodes)
+        if has_failures(facts, window, span.nodes)
+        for rise in _rises(facts, counted_in(facts, window, span.nodes), window, span.nodes)
         if rise.is_clear and (rise.is_proved(patience(rise)) or not _is_bad_luck(facts, rise))
     ]
     if not clear:
@@ -294,7 +289,7 @@ def _shares_while_owed(facts: Facts) -> dict[tuple[str, str], Share]:
     """Return the share of failures in all spans together, by node and kind of operation."""
     groups = defaultdict(list)
     for span in _judged_spans(facts):
-        for attempt in _counted(facts, Span(span.start, span.end), span.nodes):
+        for attempt in counted_in(facts, Span(span.start, span.end), span.nodes):
             groups[attempt.node, attempt.kind].append(attempt)
     return defaultdict(
         lambda: Share(0, 0), {group: Share.among(attempts) for group, attempts in groups.items()}
@@ -310,116 +305,6 @@ def _windows(span: OwedSpan) -> Iterator[Span]:
         yield Span(span.end - length, span.end)
 
 
-# Which attempts count.
-
-
-def _has_failures(facts: Facts, window: Span, nodes: Collection[str]) -> bool:
-    """Return whether a window deserves a closer look. Nearly all of a long run's don't."""
-    return any(not attempt.served and attempt.node in nodes for attempt in facts.attempts.all.within(*window))
-
-
-def _counted(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
-    """Return the attempts through some nodes in a window, without the failures that are set aside."""
-    counted: list[Attempt] = []
-    for kind, tracks in facts.tracks.items():
-        if not any(track.last_served(window.end) for track in tracks.values()):
-            continue  # an operation that never worked fails a sanity check of its own
-        witnesses = able_to_serve(tracks, nodes, window.end)
-        by_node = {
-            node: track.within(max(window.start, _back_at(facts, node, window)), window.end)
-            for node, track in tracks.items()
-            if node in witnesses
-        }
-        counted += _without_standbys(facts, kind, by_node)
-    return sorted(counted, key=lambda attempt: attempt.invoked)
-
-
-def _back_at(facts: Facts, node: str, window: Span) -> int:
-    """Return when a node first served since the last fault that hit it, or 0 if none has."""
-    faults = facts.ended_faults
-    earlier = range(bisect_right(faults, window.start, key=attrgetter("ended")))
-    if not _was_ever_hit(facts, node):
-        return 0
-    hit = next((faults[place] for place in reversed(earlier) if _hits(faults[place], node)), None)
-    if hit is None:
-        return 0
-    served = facts.attempts.by_node[node].first_served(hit.ended or 0)
-    return FOREVER if served is None else served.invoked
-
-
-def _hits(fault: FaultRecord, node: str) -> bool:
-    return node in fault.nodes or any(node in link for link in fault.impaired)
-
-
-@once_for_facts
-def _was_ever_hit(facts: Facts, node: str) -> bool:
-    return any(_hits(fault, node) for fault in facts.faults)
-
-
-@once_for_facts
-def _baseline(facts: Facts) -> list[Attempt]:
-    """Return the attempts before the faults, without the failures of a cluster that was still starting."""
-    span = facts.before_faults
-    counted: list[Attempt] = []
-    for kind, tracks in facts.tracks.items():
-        firsts = {node: first.invoked for node, track in tracks.items() if (first := track.first_served())}
-        firsts = {node: time for node, time in firsts.items() if time < span.end}
-        by_node = {node: tracks[node].within(time, span.end) for node, time in firsts.items()}
-        counted += _without_standbys(facts, kind, by_node)
-    return counted
-
-
-def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> Iterator[Attempt]:
-    """Leave out each series of failures during which as many other nodes served as ever do at once."""
-    tracks = facts.tracks[kind]
-    if all(attempt.served for attempts in by_node.values() for attempt in attempts):
-        yield from (attempt for attempts in by_node.values() for attempt in attempts)
-        return
-    absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
-    at_once = serving_at_once(facts, kind)
-    needed = max(1, at_once - absent) if at_once < len(tracks) else len(tracks)
-    for node, attempts in by_node.items():
-        for is_served, group in groupby(attempts, lambda attempt: attempt.served):
-            series = list(group)
-            if is_served or _others_serving(facts, kind, node, series, by_node) < needed:
-                yield from series
-
-
-def _others_serving(
-    facts: Facts, kind: str, node: str, failures: Sequence[Attempt], by_node: dict[str, list[Attempt]]
-) -> int:
-    """Count the other nodes that served in the window, between a node's successes around some failures."""
-    tracks = facts.tracks[kind]
-    last, following = (
-        tracks[node].last_served(failures[0].invoked),
-        tracks[node].first_served(failures[-1].invoked),
-    )
-    start, end = last.invoked if last else 0, following.invoked if following else FOREVER
-    count = 0
-    for peer, attempts in by_node.items():
-        if peer != node and attempts:
-            served = tracks[peer].first_served(max(start, attempts[0].invoked))
-            count += served is not None and served.invoked <= min(end, attempts[-1].invoked)
-    return count
-
-
-def _without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
-    """Leave out the keys that only fail while others work. The read-back says more of them (`keys.py`)."""
-    by_key = defaultdict(list)
-    for attempt in attempts:
-        by_key[attempt.node, attempt.kind, repr(attempt.key)].append(attempt)
-    working = {(attempt.node, attempt.kind) for attempt in attempts if attempt.served}
-    return [
-        attempt
-        for (node, kind, _), of_key in by_key.items()
-        if len(of_key) < MIN_REFUSALS
-        or kind not in NEVER_REFUSED
-        or (node, kind) not in working
-        or any(attempt.served for attempt in of_key)
-        for attempt in of_key
-    ]
-
-
 # Comparing.
 
 
@@ -428,7 +313,7 @@ def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Colle
     failing = {(attempt.node, attempt.kind) for attempt in attempts if not attempt.served}
     if not failing or not owes_service(facts):
         return
-    baseline = _baseline(facts)
+    baseline = baseline_of(facts)
     is_unheard_of = all(attempt.served for attempt in baseline)
     are_all_asked = all(node in nodes for tracks in facts.tracks.values() for node in tracks)
     for kind in (None, *sorted({kind for _, kind in failing})):

@@ -1,0 +1,131 @@
+"""Chooses the attempts whose shares of failures `rates.py` compares.
+
+A node that never serves a kind of operation, as a follower may, is no evidence either way. Any other failure
+is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py` is still
+waiting for it. Or the node has no role, and enough other nodes served meanwhile.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from itertools import groupby
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from .attempts import FOREVER, NEVER_REFUSED, Attempt
+from .facts import Facts, Span, once_for_facts
+from .service import able_to_serve, serving_at_once
+from .thresholds import MIN_REFUSALS
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from ...faults.occurrence import FaultRecord
+
+
+def has_failures(facts: Facts, window: Span, nodes: Collection[str]) -> bool:
+    """Return whether a window deserves a closer look. Nearly all of a long run's don't."""
+    return any(not attempt.served and attempt.node in nodes for attempt in facts.attempts.all.within(*window))
+
+
+def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
+    """Return the attempts through some nodes in a window, without the failures that are set aside."""
+    counted: list[Attempt] = []
+    for kind, tracks in facts.tracks.items():
+        if not any(track.last_served(window.end) for track in tracks.values()):
+            continue  # an operation that never worked fails a sanity check of its own
+        witnesses = able_to_serve(tracks, nodes, window.end)
+        by_node = {
+            node: track.within(max(window.start, back_at(facts, node, window)), window.end)
+            for node, track in tracks.items()
+            if node in witnesses
+        }
+        counted += _without_standbys(facts, kind, by_node)
+    return sorted(counted, key=lambda attempt: attempt.invoked)
+
+
+def back_at(facts: Facts, node: str, window: Span) -> int:
+    """Return when a node first served since the last fault that hit it, or 0 if none has."""
+    faults = facts.ended_faults
+    earlier = range(bisect_right(faults, window.start, key=attrgetter("ended")))
+    if not _was_ever_hit(facts, node):
+        return 0
+    hit = next((faults[place] for place in reversed(earlier) if _hits(faults[place], node)), None)
+    if hit is None:
+        return 0
+    served = facts.attempts.by_node[node].first_served(hit.ended or 0)
+    return FOREVER if served is None else served.invoked
+
+
+def _hits(fault: FaultRecord, node: str) -> bool:
+    return node in fault.nodes or any(node in link for link in fault.impaired)
+
+
+@once_for_facts
+def _was_ever_hit(facts: Facts, node: str) -> bool:
+    return any(_hits(fault, node) for fault in facts.faults)
+
+
+@once_for_facts
+def baseline_of(facts: Facts) -> list[Attempt]:
+    """Return the attempts before the faults, without the failures of a cluster that was still starting."""
+    span = facts.before_faults
+    counted: list[Attempt] = []
+    for kind, tracks in facts.tracks.items():
+        firsts = {node: first.invoked for node, track in tracks.items() if (first := track.first_served())}
+        firsts = {node: time for node, time in firsts.items() if time < span.end}
+        by_node = {node: tracks[node].within(time, span.end) for node, time in firsts.items()}
+        counted += _without_standbys(facts, kind, by_node)
+    return counted
+
+
+def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> Iterator[Attempt]:
+    """Leave out each series of failures during which as many other nodes served as ever do at once."""
+    tracks = facts.tracks[kind]
+    if all(attempt.served for attempts in by_node.values() for attempt in attempts):
+        yield from (attempt for attempts in by_node.values() for attempt in attempts)
+        return
+    absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
+    at_once = serving_at_once(facts, kind)
+    needed = max(1, at_once - absent) if at_once < len(tracks) else len(tracks)
+    for node, attempts in by_node.items():
+        for is_served, group in groupby(attempts, lambda attempt: attempt.served):
+            series = list(group)
+            if is_served or _others_serving(facts, kind, node, series, by_node) < needed:
+                yield from series
+
+
+def _others_serving(
+    facts: Facts, kind: str, node: str, failures: Sequence[Attempt], by_node: dict[str, list[Attempt]]
+) -> int:
+    """Count the other nodes that served in the window, between a node's successes around some failures."""
+    tracks = facts.tracks[kind]
+    last, following = (
+        tracks[node].last_served(failures[0].invoked),
+        tracks[node].first_served(failures[-1].invoked),
+    )
+    start, end = last.invoked if last else 0, following.invoked if following else FOREVER
+    count = 0
+    for peer, attempts in by_node.items():
+        if peer != node and attempts:
+            served = tracks[peer].first_served(max(start, attempts[0].invoked))
+            count += served is not None and served.invoked <= min(end, attempts[-1].invoked)
+    return count
+
+
+def without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
+    """Leave out the keys that only fail while others work. The read-back says more of them (`keys.py`)."""
+    by_key = defaultdict(list)
+    for attempt in attempts:
+        by_key[attempt.node, attempt.kind, repr(attempt.key)].append(attempt)
+    working = {(attempt.node, attempt.kind) for attempt in attempts if attempt.served}
+    return [
+        attempt
+        for (node, kind, _), of_key in by_key.items()
+        if len(of_key) < MIN_REFUSALS
+        or kind not in NEVER_REFUSED
+        or (node, kind) not in working
+        or any(attempt.served for attempt in of_key)
+        for attempt in of_key
+    ]
