@@ -28,7 +28,15 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
             f"{system.name} claims a bounded log, so it needs a whole number as its setting {SETTINGS[0]}."
         )
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
-    notes = [note for note in run.known(NOTE) if all(type(note.fields.get(name)) is int for name in FIELDS)]
+    named = list(run.known(NOTE))
+    notes = [note for note in named if all(type(note.fields.get(name)) is int for name in FIELDS)]
+    # A class that only inherits the claim may have had a note of this name before there was such a claim.
+    if named and not notes and "bounded_log" in vars(system):
+        reason = (
+            f"{system.name} claims a bounded log, but no note {NOTE} has whole numbers as its `length` and "
+            f"`threshold`. Add them to the note of {named[0].node}, or give it another name."
+        )
+        return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
     if not notes:
         return []
     worst = max(notes, key=lambda note: note.fields["length"] - limit_for(note.fields["threshold"]))

@@ -49,6 +49,8 @@ SAMPLE = 16
 PROGRAM_REPEATS = 5
 """How many runs of lockstep programs the determinism check repeats."""
 
+IN_A_FURTHER_CASE = "That was in one of the extra cases which a search adds to this seed's main case."
+
 
 @dataclass(frozen=True)
 class Task:
@@ -140,7 +142,8 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
     known, outages = None, []
     for run in chain([first], further):
         if run.excused_outage:
-            outages.append(run.excused_outage)
+            seconds, sentence = run.excused_outage
+            outages.append((seconds, sentence if run is first else f"{sentence} {IN_A_FURTHER_CASE}"))
         if run.verdict == "invalid":
             if not all(map(marks.is_known, run.findings)):
                 return run

@@ -16,7 +16,7 @@ from splitbrain.main import main
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.tally import SearchResult
-from splitbrain.search.task import Task, worst_of
+from splitbrain.search.task import IN_A_FURTHER_CASE, Task, worst_of
 from splitbrain.search.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
 from splitbrain.systems import Role
@@ -71,6 +71,20 @@ def test_a_log_that_grows_across_restarts_breaks_the_claim(node_class, valid):
         node = node.kill()
     [result] = check_log_growth(Claiming, Run(Claiming.members(), (), {"n1": notes}))
     assert result.valid is valid
+
+
+def test_a_claim_is_undecided_if_no_note_of_a_length_can_be_read():
+    class Claiming(KvSystem):
+        settings = {"compact_after": 60}
+        bounded_log = True
+
+    class Inheriting(Claiming):
+        pass
+
+    run = Run(Claiming.members(), (), {"n1": [NodeNote("n1", 0, 0, "log-length", {"length": 900})]})
+    [result] = check_log_growth(Claiming, run)
+    assert (result.valid, "`threshold`" in result.reason) == ("unknown", True)
+    assert check_log_growth(Inheriting, run) == []
 
 
 def test_the_members_of_another_group_say_nothing_about_a_change():
@@ -143,7 +157,8 @@ def test_requests_that_died_with_their_node_prove_no_stall_of_the_others(tmp_pat
 def test_the_outage_of_an_extra_case_counts_for_its_seed():
     usual = RunResult(system="raft", started="", seed=2, verdict="valid")
     extra = replace(usual, extra_case=0, excused_outage=(4.0, "It was long."))
-    assert worst_of(usual, [extra], NO_MARKS).excused_outage == extra.excused_outage
+    assert worst_of(extra, [usual], NO_MARKS).excused_outage == extra.excused_outage
+    assert worst_of(usual, [extra], NO_MARKS).excused_outage == (4.0, f"It was long. {IN_A_FURTHER_CASE}")
 
 
 @pytest.mark.slow

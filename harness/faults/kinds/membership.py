@@ -30,7 +30,8 @@ class Membership(Fault):
 
     Among nodes in Python, the leader is asked first. If `add_through` is "cut-off", the addition goes first
     to a node that a partition has cut off, which may be a deposed leader. If the nodes note
-    `members-committed` with an `index` and the `members`, their answers are checked against those notes.
+    `members-committed` with an `index` and the `members`, their answers are checked against those notes, so a
+    node has to note a change before it confirms it.
     """
 
     name = "membership"
