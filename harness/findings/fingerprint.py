@@ -7,10 +7,11 @@ Failures with the same fingerprint are one finding. What a fingerprint keeps dep
                     diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
     a crash         the exception, and the innermost functions of the system's own code
 
-That is the *symptom*, and its ID is all that a simulated failure has. Real servers have many more ways to
-fail, so their violations carry a *signature* (`judging/signatures.py`), which extends the ID:
+That is its *shape*. The system, the kind of violation and the shape make the ID of a simulated failure. Real
+servers have many more ways to fail, so their violations carry a *signature* (`judging/signatures.py`): a
+finer shape and the faults before it, which extend the ID:
 
-    minio-lin-3f9a2c                    the symptom
+    minio-lin-3f9a2c                    the system, the kind and the shape
     minio-lin-3f9a2c-81be               the operations of the witness, or the cause of a crash
     minio-lin-3f9a2c-81be-under-kill    once shrunk, the faults that it needs
     minio-lin-3f9a2c-07d4-no-faults     it showed before any fault
@@ -84,7 +85,7 @@ class Fingerprint:
     sentence: str
     """The summary of this failure's violation."""
     title: str = field(default="", compare=False)
-    """Its symptom in a few words (`titles.py`)."""
+    """What went wrong, in a few words (`titles.py`)."""
     former_ids: tuple[str, ...] = field(default=(), compare=False)
     """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. Their marks hold."""
     symptom: str = field(default="", compare=False)
@@ -146,12 +147,12 @@ def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
     return Fingerprint(current_id(name), kind, grouped_shape(violation), sentence, former_ids=former)
 
 
-def _former_ids(symptom: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
+def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
     evidence = violation["evidence"]
     if violation["kind"] != "CRASH" or "status" not in evidence:
         return ()
     shape = cause_of(evidence["status"], evidence.get("log", ""), with_handler=True).shape
-    return current_id(f"{symptom}-{signature_digest(shape, without_faults=False)}"), symptom
+    return current_id(f"{short_id}-{signature_digest(shape, without_faults=False)}"), short_id
 
 
 def grouped_shape(violation: Mapping[str, Any]) -> str:
@@ -253,11 +254,12 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
         return " ".join(
             kind for _, same in groupby(each["kind"] for each in notes) for kind in islice(same, 2)
         )
-    is_by_proof = violation["kind"] != "LIN" or keeps_its_edges(system)
+    # Which cycle proves a LIN is chance. It counts only for a system whose older IDs can't be translated.
+    keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)
     if anomaly := str(evidence.get("anomaly") or ""):
-        return anomaly if is_by_proof else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
+        return anomaly if keeps_cycle else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
     if cycle := evidence.get("circle"):
-        return " ".join(sorted({edge["why"] for edge in cycle})) if is_by_proof else ""
+        return " ".join(sorted({edge["why"] for edge in cycle})) if keeps_cycle else ""
     return REPEATED if has_repeated_value(evidence) else ""
 
 
