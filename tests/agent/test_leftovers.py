@@ -7,7 +7,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from splitbrain.agent.bootstrap import MARK, RUN
+from splitbrain.agent import leftovers
+from splitbrain.agent.bootstrap import MARK, PYTHON, RUN
 from splitbrain.agent.leftovers import clean
 
 WAIT = "import os; os.write(1, b'.'); os.read(0, 1)"
@@ -55,3 +56,20 @@ def test_the_run_of_a_release_without_the_lock_is_known_by_its_arguments(other):
     (other / "agent.pyz").write_text(WAIT)
     with running("-I", "-S", other / "agent.pyz", "servers", other):
         assert clean(other.with_name("ours")) == {"cleaned": [], "going_on": ["other"]}
+
+
+def test_cleaning_a_former_folder_keeps_the_python_of_a_live_run(tmp_path, monkeypatch):
+    former, today = tmp_path / "former", tmp_path / "today"
+    python, live, cleaning = today / f"{PYTHON}1", today / f"{RUN}live", today / f"{RUN}cleaning"
+    for folder in (former, today, python, live, cleaning):
+        folder.mkdir(0o700)
+    monkeypatch.setattr(leftovers, "DEFAULT_FOLDER", str(today))
+    monkeypatch.setattr(leftovers, "numbered_folder", lambda: former)
+    monkeypatch.setattr(sys, "prefix", str(python))
+    monkeypatch.setattr(sys, "argv", ["agent.pyz", "clean", str(cleaning)])
+    with running("-c", CLAIM, live, "serve"):
+        leftovers.main()
+        assert python.exists()
+    cleaning.mkdir()
+    leftovers.main()
+    assert list(tmp_path.iterdir()) == []

@@ -82,10 +82,12 @@ def test_the_error_of_a_native_entry_gets_a_meaning_as_the_refusal_advises():
 def test_what_a_folder_remembers_need_not_fit_a_file_but_what_is_typed_must(tmp_path):
     log = tmp_path / "log.jsonl"
     log.write_text("\n".join(map(json.dumps, LOST)))
-    remember(log, CheckOptions.of(None, rename={"nee": "fail"}, ignore=["zubo"]))
+    with pytest.raises(splitbrain.UsageError, match="has no effect"):
+        splitbrain.check(log, rename={"nee": "fail"})
+    remember(log, CheckOptions.of(None, rename={"nee": "fail"}))
     assert splitbrain.check(log).valid is False
     with pytest.raises(splitbrain.UsageError, match="--map error=zubo has no effect"):
-        splitbrain.check(log, map={"error": "zubo"}, ignore=["other"])
+        splitbrain.check(log, map={"error": "zubo"})
 
 
 def test_a_history_that_is_read_already_takes_no_names():

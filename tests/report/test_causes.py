@@ -222,18 +222,20 @@ def test_elements_that_different_nodes_lack_are_added_up(tmp_path, explain):
     assert "In all, 3 elements are missing" in explain(written(tmp_path / "h.edn", events))
 
 
-def test_a_long_story_keeps_what_happened_around_the_lost_write(tmp_path):
+@pytest.mark.parametrize("key", ["k1", "user:1"])
+def test_a_long_story_keeps_what_happened_around_the_lost_write(key, tmp_path):
     operations = [
         {"position": 0, "complete": 1, "f": "write", "value": 77, "time": 2.0, "end_time": 2.1},
         {"position": 2, "complete": 3, "f": "read", "result": None, "time": 50.0, "end_time": 50.1},
     ]
-    evidence = {"key": "k1", "operations": [{**op, "status": "ok", "node": "n1"} for op in operations]}
+    evidence = {"key": key, "operations": [{**op, "status": "ok", "node": "n1"} for op in operations]}
     faults = [
         {"fault": "pause", "nodes": ["n1"], "effect": "", "began": second, "ended": second + 1}
         for second in range(2, 50, 5)
     ]
     leaders = [Row(second, "n2", "leads", "leader") for second in range(3, 50, 5)]
-    (log := tmp_path / "n2.log").write_text("".join(f"0:00:{n / 10:04.1f} set k1={n}\n" for n in range(500)))
+    log = tmp_path / "n2.log"
+    log.write_text("".join(f"0:00:{n / 10:04.1f} set {key}={n}\n" for n in range(500)))
     story = tell({"kind": "LIN", "evidence": evidence}, {"faults": faults}, [NodeLog("n2", log, 0)], leaders)
     assert {(2, "fault"), (3, "leader")} <= {(row.time, row.source) for row in story.rows}
-    assert [row.text for row in story.rows if row.source == "log"] == ["0:00:07.7 set k1=77"]
+    assert [row.text for row in story.rows if row.source == "log"] == [f"0:00:07.7 set {key}=77"]

@@ -12,6 +12,13 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 BRIEFLY = ("--time-limit", 0.5)
 FAULT = ("--begin=mark=true",)
+LISTS_NOTHING = """
+from splitbrain.servers import Servers
+from splitbrain.servers.adapters.valkey import Redis
+
+class ListsNothing(Redis):
+    guest_names = Servers.guest_names
+"""
 HANGS = """
 import socket, time
 from splitbrain.servers import Servers
@@ -510,3 +517,16 @@ def test_a_buckets_configuration_is_inspected(answers, hazard):
     adapter.inspect_as_guest(Store(), inspection)
     with pytest.raises(UsageError, match=rf"--accept {hazard}\.$") if hazard else nullcontext():
         assert inspection.conclude() == []
+
+
+@pytest.mark.needs("redis-server")
+def test_an_endpoint_that_refuses_the_removal_is_named_if_we_cannot_look(splitbrain):
+    (splitbrain.folder / "blind.py").write_text(LISTS_NOTHING)
+    with servers(None) as own:
+        primary = Redis(own, "--repl-diskless-sync-delay", "0")
+        replica = Redis(own, "--replicaof", "127.0.0.1", str(primary.port))
+        eventually(lambda: replica.db.info()["master_link_status"] == "up")
+        at = ("--at", primary.url, "--at", replica.url)
+        ended = splitbrain("run", "./blind.py:ListsNothing", *at, *BRIEFLY)
+        assert "Unless that is a replica, it still has splitbrain_" in ended.said, ended
+        assert primary.db.keys() == []
