@@ -96,6 +96,8 @@ def subjects(asked: argparse.Namespace) -> Iterator[tuple[str, dict[str, Any]]]:
             yield Path(bug).stem, {"system": f"{Path(bug).resolve()}:{name}"}
             continue
         system, _, name = bug.partition(":")
+        if not name and bug != "seeded":
+            sys.exit(f"{bug} names no bug. Give a file of planted_bugs/, SYSTEM:NAME, or `seeded`.")
         for target in targets([system], [name]) if name else targets(registry.names("systems")):
             seeded = registry.find("systems", target.system).value.bugs
             verdicts = [kind for one in seeded if one.name in target.names for kind in one.verdicts]
