@@ -90,7 +90,8 @@ class Connections:
 
     def end_session(self) -> None:
         """Note that the adapter has closed its connection. What is still open belongs to a pool."""
-        _shared.update(self.sockets)
+        # Another session takes a socket for open if it is added while that session looks (`_has_open`).
+        _shared.update([opened for opened in tuple(self.sockets) if opened.is_open()])
         self.sockets = set()
 
     def sent_nothing(self, error: BaseException) -> bool:
