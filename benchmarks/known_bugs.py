@@ -111,9 +111,9 @@ def relation(known: dict[str, Remark], added: dict[str, Remark]) -> str:
     )
 
 
-def pairs(nights: Nights, systems: Sequence[str], seed: int) -> Iterator[Pair]:
-    """Yield pairs in a drawn order. Those that can't be combined, or don't show in a night, are left out."""
-    classes, random = {name: registry.find("systems", name).value for name in systems}, Random(seed)
+def draw_bugs(nights: Nights, systems: Sequence[str], random: Random) -> Iterator[tuple[str, list[str], str]]:
+    """Yield a system, two of its bugs and their relation, if they can be combined and show in a night."""
+    classes = {name: registry.find("systems", name).value for name in systems}
     drawn = [
         (name, *bugs)
         for name, system in classes.items()
@@ -125,9 +125,16 @@ def pairs(nights: Nights, systems: Sequence[str], seed: int) -> Iterator[Pair]:
         except ValueError:
             continue
         if (first := nights.marks(system, known)) and (second := nights.marks(system, added)):
-            together = nights.after_marks(system, [known, added], seed=0)  # the seeds that show the second
-            alone = nights.after_marks(system, [known], seed=random.randrange(1, 10**6) * 1000)
-            yield Pair(system, known, added, relation(first, second), together, alone == 1)
+            yield system, [known, added], relation(first, second)
+
+
+def pairs(nights: Nights, systems: Sequence[str], seed: int) -> Iterator[Pair]:
+    """Yield what becomes of pairs, in a drawn order."""
+    random = Random(seed)
+    for system, (known, added), related in draw_bugs(nights, systems, random):
+        together = nights.after_marks(system, [known, added], seed=0)  # the seeds that show the second
+        alone = nights.after_marks(system, [known], seed=random.randrange(1, 10**6) * 1000)
+        yield Pair(system, known, added, related, together, alone == 1)
 
 
 def main() -> None:

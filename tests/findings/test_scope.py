@@ -2,11 +2,12 @@
 
 import json
 from pathlib import Path
+from random import Random
 
 import pytest
 from msgspec.structs import replace
 
-from benchmarks.known_bugs import Nights, pairs
+from benchmarks.known_bugs import Nights, draw_bugs
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.known import Marks
 from splitbrain.findings.marks import Remark, read_remarks
@@ -135,8 +136,9 @@ def test_a_mark_without_a_scope_goes_on_excusing_its_own_bug_and_no_other(night,
 def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, seeds):
     nights = Nights(tmp_path, runs=30)
     for seed in seeds:
-        pair = next(pair for pair in pairs(nights, QUICK_SYSTEMS, seed) if pair.relation == "different")
-        assert pair.exit_code == 1, pair
+        drawn = draw_bugs(nights, QUICK_SYSTEMS, Random(seed))
+        system, bugs = next((system, bugs) for system, bugs, relation in drawn if relation == "different")
+        assert nights.after_marks(system, bugs, seed=0) == 1, (system, bugs)
 
 
 def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
