@@ -34,6 +34,11 @@ def both(splitbrain, judged):
     return run
 
 
+def checks(ended):
+    """Leave out the check that only a long log gets, since the two runs differ in their load."""
+    return [check["checker"] for check in ended.verdict["checks"] if check["checker"] != "bounded-log"]
+
+
 def plan(ended):
     return json.loads((ended.run / "run.json").read_text())["spec"]["plan"]
 
@@ -44,8 +49,7 @@ def test_a_correct_system_keeps_the_same_promises_in_both(system, both):
     real, simulated = both(system, "--time-limit", 5)
     assert plan(real) == plan(simulated)
     assert (real.code, simulated.code) == (0, 0), (real.verdict["reason"], simulated.verdict["reason"])
-    checks = [[check["checker"] for check in ended.verdict["checks"]] for ended in (real, simulated)]
-    assert [each for each in checks[1] if each != "liveness"] == checks[0]
+    assert [name for name in checks(simulated) if name != "liveness"] == checks(real)
 
 
 @pytest.mark.slow

@@ -178,5 +178,5 @@ def test_a_run_is_explained_and_reported_without_its_client_library(tmp_path, mo
         verdict = json.loads(splitbrain("run", "./needy.py:Store", *options, folder=tmp_path).stdout)
     explained = splitbrain("explain", verdict["run"], "--json", folder=tmp_path)
     assert json.loads(explained.stdout)["reason"] == verdict["reason"]
-    assert "stored verdict" in explained.stdout
+    assert "stored verdict" in splitbrain("check", verdict["run"], "--json", folder=tmp_path).stdout
     assert splitbrain("report", verdict["run"], folder=tmp_path).returncode == 0
