@@ -63,3 +63,31 @@ assert outcome("refused") == "info", "a pool's thread may have used it"
 def test_a_refusal_is_a_failure_only_if_nothing_was_sent():
     done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+REFUSED_TOGETHER = """
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+from splitbrain.servers.connections import Connections, watch_connections
+
+def count_certain_failures(address):
+    connections, certain = Connections(address[0]), 0
+    for _ in range(500):
+        connections.begin()
+        try:
+            socket.create_connection(address)
+        except ConnectionRefusedError as error:
+            certain += connections.sent_nothing(error)
+        connections.end_session()
+    return certain
+
+watch_connections()
+with socket.socket() as not_listening, ThreadPoolExecutor(8) as pool:
+    not_listening.bind(("127.0.0.1", 0))
+    print(sum(pool.map(count_certain_failures, [not_listening.getsockname()] * 8)))
+"""
+
+
+def test_a_closed_socket_of_another_session_leaves_no_doubt():
+    assert int(subprocess.check_output([sys.executable, "-c", REFUSED_TOGETHER])) == 8 * 500
