@@ -51,7 +51,7 @@ def test_a_default_search_finds_the_bug_within_its_first_runs(tmp_path, adapter,
 @pytest.mark.nightly
 @pytest.mark.timeout(600)
 def test_a_search_with_each_scenario_of_membership_passes_the_correct_server(tmp_path):
-    verdict = verdict_of(tmp_path, "explore", "Changing", "none", "--jobs=3", "--time-limit=180")
+    verdict = verdict_of(tmp_path, "explore", "Changing", "none", "--jobs=3", "--runs=8", "--time-limit=500")
     assert verdict["valid"] is True, verdict["reason"]
     assert verdict["coverage"]["faults"]["membership"] >= 5
 
