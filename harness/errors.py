@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import errno
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from signal import SIGTERM
+from time import monotonic
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     from .limits import Limit
 
@@ -86,3 +88,22 @@ def writing(what: object) -> Iterator[None]:
         yield
     except OSError as error:
         raise UsageError(f"{what} can't be written: {error.strerror or error}.") from error
+
+
+def ignoring_repeated_sigterm(handler: Callable[[int, Any], object]) -> Callable[[int, Any], None]:
+    """Return a signal handler for which the SIGTERMs of one second are a single request to stop.
+
+    `timeout` signals its command, and then the command's process group. As a second interrupt, that would cut
+    the clean-up and the reports short.
+    """
+    deaf_until = 0.0
+
+    def handle(number: int, frame: Any) -> None:
+        nonlocal deaf_until
+        if number == SIGTERM:
+            if monotonic() < deaf_until:
+                return
+            deaf_until = monotonic() + 1
+        handler(number, frame)
+
+    return handle

@@ -14,7 +14,15 @@ import signal
 import sys
 from typing import TYPE_CHECKING, Any
 
-from .errors import HARNESS, UNKNOWN, USAGE, VALID, HostsAwayError, UnavailableFaultError
+from .errors import (
+    HARNESS,
+    UNKNOWN,
+    USAGE,
+    VALID,
+    HostsAwayError,
+    UnavailableFaultError,
+    ignoring_repeated_sigterm,
+)
 from .support.state import undo_folder
 from .support.terminal import filtered_output
 
@@ -144,14 +152,10 @@ def _prepare_process() -> None:
     # Only the main thread may set handlers; elsewhere the caller's own are the right ones.
     with contextlib.suppress(ValueError):
         if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
-            signal.signal(signal.SIGTERM, _interrupt)
+            signal.signal(signal.SIGTERM, ignoring_repeated_sigterm(signal.default_int_handler))
     for name in ("stdout", "stderr"):
         if getattr(sys, name) is None:
             setattr(sys, name, os.fdopen(os.open(os.devnull, os.O_WRONLY), "w", encoding="utf-8"))
-
-
-def _interrupt(_signal: int, _frame: Any) -> None:
-    raise KeyboardInterrupt
 
 
 def _flush() -> None:

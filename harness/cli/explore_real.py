@@ -17,7 +17,7 @@ from ..agent.archive import build_archive
 from ..backends.capabilities import FOREIGN, LOCAL, NETNS, SIM, STEPS, can
 from ..backends.netns.network import become_root
 from ..conclusion.stored import record_conclusion
-from ..errors import UsageError
+from ..errors import UsageError, ignoring_repeated_sigterm
 from ..faults.claims import left_out_in_words
 from ..faults.kinds.connections import strikes_left_out
 from ..findings.known import known_findings
@@ -87,7 +87,7 @@ def run_options(options: Mapping[str, Any]) -> RunOptions:
 
 def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> Progress:
     """Run a search. SIGTERM ends it as Ctrl-C does, so that its clusters are stopped."""
-    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    before = signal.signal(signal.SIGTERM, ignoring_repeated_sigterm(signal.default_int_handler))
     try:
         return search.run(is_enough)
     finally:

@@ -38,7 +38,7 @@ from splitbrain.histories import Journal
 
 from .. import parts
 from ..backends.capabilities import NAMESPACES, has
-from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError
+from ..errors import NO_ROOM, HarnessError, UndecidedError, UsageError, ignoring_repeated_sigterm
 from ..generators.timing import PAIR_PERIOD, with_pairs
 from ..judging.judge import judge_and_keep
 from ..judging.live_check import LiveCheckProcess
@@ -355,6 +355,7 @@ def interrupts() -> Iterator[Callable[[], bool]]:
     """
     seen: list[int] = []
 
+    @ignoring_repeated_sigterm
     def handle(number: int, _frame: object) -> None:
         seen.append(number)
         if len(seen) > 1:

@@ -29,3 +29,13 @@ def test_the_second_interrupt_ends_a_run_at_once():
         assert asked()
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
+
+
+def test_the_two_signals_of_timeout_are_one_request():
+    with interrupts() as interrupted:
+        signal.raise_signal(signal.SIGTERM)
+        try:
+            signal.raise_signal(signal.SIGTERM)
+        except KeyboardInterrupt:
+            pytest.fail("the second signal cut the run short")
+        assert interrupted()
