@@ -105,12 +105,12 @@ def campaign(
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
     totals = Totals(opened)
     with CampaignLine() as line:
-        begun, failures, before = monotonic(), 0, 0
+        begun, before = monotonic(), 0
 
         def progress(schedule: Schedule, run: RunResult | None) -> None:
-            nonlocal failures, before
+            nonlocal before
             before = schedule.runs if run is None else before
-            failures += run is not None and bool(run.findings)
+            failures = len(totals.failing)
             seconds, left = monotonic() - begun, schedule.seconds_left
             line.campaign(runs=schedule.runs, seconds=seconds, before=before, failures=failures, left=left)
 
