@@ -49,8 +49,9 @@ def test_what_a_github_job_runs_works_and_leaves_what_it_keeps(tmp_path, monkeyp
         done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
         # A search of some seconds may be too short to prove anything, and a busy machine keeps a run from it.
         assert done.returncode in ((0, 2) if command.split()[1] in ("run", "explore") else (0,)), done.stderr
-    kept = re.search(r"path: \|\n((?: +\S+\n)+)", job)[1].split()
-    assert all((tmp_path / each).exists() for each in kept)
+    packed = subprocess.run(re.search(r"tar -c.*", job)[0].split(), capture_output=True, check=True)
+    assert packed.stderr == b""  # it warns of each path that is missing
+    assert (tmp_path / re.findall(r"path: (\S+)", job)[-1]).is_file()
 
 
 @pytest.mark.parametrize("provider", ["github", "gitlab", "container"])
