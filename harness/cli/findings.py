@@ -19,7 +19,13 @@ from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
 from ..findings.grouping import Grouping
-from ..findings.marks import IN_REPOSITORY, change_remark, change_remark_in, repository_file
+from ..findings.marks import (
+    IN_REPOSITORY,
+    change_remark,
+    change_remark_in,
+    is_marked_in_repository,
+    repository_file,
+)
 from ..plugins.revisions import commit_of
 from ..report import findings as report
 from ..report.findings import state_of
@@ -300,8 +306,8 @@ def _check_platform(verb: str) -> None:
 def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     """Replay findings on today's code, as a campaign does first [default: all that are open].
 
-    Exit 1: one that needs attention fails. 2: none fails, but one could not be shown to be gone. 0: all are
-    gone, or expected.
+    Exit 1: one that needs attention fails. 2: none fails, but one could not be replayed, or shown to be gone.
+    0: all are gone, or expected.
     """
     _check_platform("replay")
     from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding
@@ -330,7 +336,8 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
         emit("No finding is open, so there is nothing to replay. `splitbrain findings` lists them all.")
     if failed & wanting:
         return INVALID
-    return UNKNOWN if any(night.finding in wanting for night in nights) else VALID
+    is_undecided = any(night.finding in wanting or night.change == "not replayed" for night in nights)
+    return UNKNOWN if is_undecided else VALID
 
 
 def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
@@ -358,6 +365,12 @@ def _mark(store: Path, name: str, **marks: Any) -> None:
     finding = _find(store, name)
     change_remark(store, finding.id, **marks)
     _show(store, finding.id)
+    if is_marked_in_repository(finding.id):
+        click.echo(
+            f"This has no effect in your checkout, since the mark in {os.path.relpath(repository_file())} "
+            "comes first. To change that one, repeat the command with --in-repo.",
+            err=True,
+        )
 
 
 def _mark_in_repository(store: Path, name: str, **marks: Any) -> None:

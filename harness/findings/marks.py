@@ -99,6 +99,12 @@ def read_remarks(store: Path) -> dict[str, Remark]:
     return _by_current_id(remarks)
 
 
+def is_marked_in_repository(finding: str) -> bool:
+    """Return whether the checkout calls a finding known or fixed, which overrules the store."""
+    shared = _read(repository_file()).get(finding, Remark())
+    return bool(shared.known_until or shared.fixed_by)
+
+
 def _read(path: Path) -> dict[str, Remark]:
     try:
         document = tomllib.loads(path.read_text(encoding="utf-8-sig"))

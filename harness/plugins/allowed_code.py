@@ -115,8 +115,9 @@ class Guard:
             if not digests or not digests.keys() <= self._remembered:
                 whose = "is a run's copy of" if run_with_copy(file) else "holds"
                 raise UsageError(
-                    f"{file} {whose} code that you did not name on the command line, and that was never "
-                    f"allowed on this machine; read it, and if you trust it add {_option_for(root)}."
+                    f"{file} {whose} code that you did not name on the command line, and that has changed "
+                    "or was never allowed on this machine; read it, and if you trust it add "
+                    f"{_option_for(root)}."
                 )
             _ignore_compiled_files()
             return

@@ -149,3 +149,13 @@ def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
     )
     assert worst_of(known, [valid, new], marks) is new
     assert worst_of(valid, [known, valid], marks) is known
+
+
+@pytest.mark.slow
+def test_a_command_that_did_nothing_to_a_known_finding_says_so(night, capfd):
+    Path("splitbrain-findings.toml").write_text(f"[{night.finding}]\nknown-until = 2999-01-01\n")
+    Path("store_0.py").write_text(STORE.format(DROPS))
+    assert main(["findings", "replay"]) == 2
+    assert "has changed or was never allowed" in capfd.readouterr().out
+    assert main(["findings", "fixed", night.finding, "--by=4fe1c22"]) == 0
+    assert "repeat the command with --in-repo" in capfd.readouterr().err
