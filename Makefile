@@ -36,7 +36,7 @@ help:
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
 	@echo "make test-all the slow ones too"
 	@echo "make test-push  what a push runs: the quick tests, those marked every_push, and a sample of the slow ones"
-	@echo "make lint     ruff, strict mypy, the layer contract"
+	@echo "make lint     ruff, one thought a line, strict mypy, the layer contract"
 	@echo "make nightly  the long tests, as root: installs their servers, and goes on with a night that was stopped"
 	@echo "make mutants  which small mistakes in the checkers the tests miss: before a release"
 	@echo "make bench    the benchmarks; results are in docs/benchmarks.md"
@@ -115,6 +115,7 @@ mutants: $(VENV)/installed
 lint: $(VENV)/installed
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+	$(BIN)/python -m tests.project.joined_lines
 	$(BIN)/mypy -p splitbrain
 	$(BIN)/lint-imports layers.toml
 

@@ -243,7 +243,8 @@ def _container(file: Path) -> None:
     if file.suffix == ".jsonl":
         file.write_text(as_json_lines(drawn))
         return
-    told, began = [f"# {file.stem.removeprefix('fifo-')}"], {}
+    told = [f"# {file.stem.removeprefix('fifo-')}"]
+    began = {}
     for position, line in enumerate(drawn):
         if line["type"] == "invoke":
             began[line["process"]] = position, line["value"]

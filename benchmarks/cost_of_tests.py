@@ -39,7 +39,8 @@ def main() -> None:
     parser.add_argument("--against", default="74c60c0")
     parser.add_argument("--tests", default="", metavar="FOLDER", help="run only the tests of this folder")
     arguments = parser.parse_args()
-    ours, theirs = cost("HEAD", arguments.tests), cost(arguments.against, arguments.tests)
+    ours = cost("HEAD", arguments.tests)
+    theirs = cost(arguments.against, arguments.tests)
     for phase in ours:
         for clock, now, then in zip(("wall", "processor"), ours[phase], theirs[phase], strict=True):
             print(f"{phase}, {clock}: {now:.0f} s against {then:.0f} s, ratio {now / then:.2f}")

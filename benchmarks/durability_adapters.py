@@ -27,7 +27,9 @@ class OneEtcd(Etcd):
 class RedisAof(Servers):
     """Redis that syncs every write, with an append-only file that is rewritten often."""
 
-    nodes, port, workloads = 1, 6379, ("set",)
+    nodes = 1
+    port = 6379
+    workloads = ("set",)
     tolerates = ("kill", "power-cut", "disk-error")
 
     def start(self, node: ServerNode) -> list[object]:

@@ -17,7 +17,8 @@ ROOT = Path(__file__).resolve().parent.parent
 def install(revision: str) -> tuple[float, float]:
     """Return the seconds that installing a clean export of `revision` takes, and the megabytes installed."""
     with tempfile.TemporaryDirectory() as folder:
-        source, venv = Path(folder, "source"), Path(folder, "venv")
+        source = Path(folder, "source")
+        venv = Path(folder, "venv")
         source.mkdir()
         archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
         subprocess.run(["tar", "x"], cwd=source, input=archive, check=True)

@@ -29,7 +29,8 @@ def invocation(model: str, chance: random.Random, unique: int) -> dict[str, Any]
     actions: list[list[Any]] = []
     for value in range(unique, unique + chance.randint(1, 4)):
         key = unique // 1000 * 10 + chance.randrange(10) if model == "list-append" else chance.randrange(100)
-        read, reads_only = ["r", key, None], chance.random() < 0.5
+        read = ["r", key, None]
+        reads_only = chance.random() < 0.5
         actions += (
             [read]
             if reads_only
@@ -53,7 +54,8 @@ def lines(model: str, operations: int, *, stale: bool) -> Iterator[dict[str, Any
             values.append(value)
             return value
         if stale and time > operations and len(values) > STALE_BY:
-            values, stale = values[:-STALE_BY], False
+            values = values[:-STALE_BY]
+            stale = False
         return list(values) if model == "list-append" else values[-1] if values else None
 
     for time in range(2 * operations):
@@ -81,7 +83,8 @@ def peak_megabytes(path: Path, exit_code: int) -> float:
 
 def main() -> int:
     """Print a row for each model; return the exit code."""
-    operations, ratios = int(sys.argv[1]) if len(sys.argv) > 1 else 200_000, []
+    operations = int(sys.argv[1]) if len(sys.argv) > 1 else 200_000
+    ratios = []
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "history.jsonl"
         for model in ("register", "list-append", "rw-register"):

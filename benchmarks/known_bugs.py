@@ -59,7 +59,9 @@ class Nights:
     """Runs campaigns in a folder. The store of each bug's first night is set aside."""
 
     def __init__(self, folder: Path, runs: int) -> None:
-        self._folder, self._store, self._runs = folder, folder / "store", runs
+        self._folder = folder
+        self._store = folder / "store"
+        self._runs = runs
 
     def marks(self, system: str, bug: str) -> dict[str, Remark]:
         """Return the marks that a bug's first night leads to."""
@@ -143,7 +145,8 @@ def main() -> None:
     parser.add_argument("--pairs", type=int, default=30)
     parser.add_argument("--runs", type=int, default=60, help="of each night")
     parser.add_argument("--seed", type=int, default=0)
-    options, made = parser.parse_args(), []
+    options = parser.parse_args()
+    made = []
     with TemporaryDirectory() as folder:
         for pair in islice(
             pairs(Nights(Path(folder), options.runs), options.systems, options.seed), options.pairs

@@ -60,7 +60,8 @@ def main() -> int:
     parser.add_argument("--only", choices=SAMPLES)
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     asked = parser.parse_args()
-    tried, named = Counter[str](), Counter[str]()
+    tried = Counter[str]()
+    named = Counter[str]()
     print(f"{machine()}\n")
     print(f"| replay | rank of the changed method | places | seconds |\n{'|---' * 4}|")
     for part in [asked.only] if asked.only else SAMPLES:

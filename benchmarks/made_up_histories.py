@@ -24,7 +24,8 @@ def _played(
     crashed: float = 0,
 ) -> Iterator[Line]:
     """Yield the lines of clients whose calls each begin, take effect and return at different moments."""
-    random, process = Random(0), list(range(clients))
+    random = Random(0)
+    process = list(range(clients))
     asked: dict[int, Line] = {}
     answered: dict[int, Line] = {}
     while operations or asked:
@@ -36,7 +37,8 @@ def _played(
         elif client in asked and client not in answered:
             answered[client] = {**asked[client], "type": "ok", **serve(asked[client])}
         elif client in asked:
-            call, answer = asked.pop(client), answered.pop(client)
+            call = asked.pop(client)
+            answer = answered.pop(client)
             is_lost = random.random() < crashed
             process[client] += clients * is_lost
             yield {**call, "type": "info"} if is_lost else answer
@@ -44,10 +46,12 @@ def _played(
 
 def register(operations: int, clients: int, *, unique: bool = False) -> Iterator[Line]:
     """A cas register of five values that begins with 0, or a register of unique values with 5 % timeouts."""
-    held, numbers = None if unique else 0, count(1)
+    held = None if unique else 0
+    numbers = count(1)
 
     def choose(random: Random) -> Line:
-        old, new = random.randrange(VALUES), next(numbers) if unique else random.randrange(VALUES)
+        old = random.randrange(VALUES)
+        new = next(numbers) if unique else random.randrange(VALUES)
         f, value = random.choice([("read", None), ("write", new), ("cas", [old, new])][: 2 if unique else 3])
         return {"f": f, "value": value}
 
@@ -66,7 +70,8 @@ def register(operations: int, clients: int, *, unique: bool = False) -> Iterator
 def container(name: str, operations: int, crashed: float) -> Iterator[Line]:
     """A `fifo-queue` or a `stack` of unique values."""
     put, take, end = ("push", "pop", -1) if name == "stack" else ("enqueue", "dequeue", 0)
-    held, numbers = deque[int](), count(1)
+    held = deque[int]()
+    numbers = count(1)
 
     def choose(random: Random) -> Line:
         f = (
@@ -92,7 +97,9 @@ def container(name: str, operations: int, crashed: float) -> Iterator[Line]:
 
 def list_append(transactions: int) -> Iterator[Line]:
     """Transactions of one to five reads and appends. A list that is full is replaced by a new one."""
-    active, names, appended = list(range(LISTS)), count(LISTS), defaultdict[int, int](int)
+    active = list(range(LISTS))
+    names = count(LISTS)
+    appended = defaultdict[int, int](int)
     held = defaultdict[int, list[int]](list)
 
     def action(random: Random) -> list[Any]:

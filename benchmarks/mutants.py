@@ -141,7 +141,8 @@ class Suite:
 
     def __init__(self, area: Area, mutants: Sequence[Mutant]) -> None:
         def record() -> int:
-            recorder, paths = RecordReach(), ("oracles/test_mutant_cases.py", *area.tests)
+            recorder = RecordReach()
+            paths = ("oracles/test_mutant_cases.py", *area.tests)
             with recorder.probes(mutants):
                 code = run_tests((TESTS / path for path in paths), recorder)
             print(json.dumps(recorder.tests))
@@ -152,12 +153,14 @@ class Suite:
             raise RuntimeError(
                 "\n".join([f"the tests of {area.package} fail without a mutant:", *lines[:-1]])
             )
-        self._mutants, self._tests = mutants, [Reach(*each) for each in json.loads(lines[-1])]
+        self._mutants = mutants
+        self._tests = [Reach(*each) for each in json.loads(lines[-1])]
 
     def kills(self, mutant: Mutant) -> bool:
         """Return whether a test that reaches the mutant fails, or takes too long."""
         # A test may now have to compute what another one had cached.
-        number, slack = self._mutants.index(mutant), max(each.seconds for each in self._tests)
+        number = self._mutants.index(mutant)
+        slack = max(each.seconds for each in self._tests)
         limits = {
             each.test: SLOWDOWN * (each.seconds + slack) for each in self._tests if number in each.mutants
         }
@@ -221,17 +224,21 @@ def rank(mutant: Mutant, seed: int) -> float:
 
 
 def measure(name: str, options: argparse.Namespace) -> None:
-    area, deadline = AREAS[name], time.monotonic() + 60 * options.minutes
+    area = AREAS[name]
+    deadline = time.monotonic() + 60 * options.minutes
     mutants = mutants_in(set(functions_of(area)))
     drawn = sorted(mutants, key=lambda mutant: rank(mutant, options.seed))[: options.sample]
-    suite, comparison = Suite(area, drawn), Comparison(area, options.seed, options.histories)
+    suite = Suite(area, drawn)
+    comparison = Comparison(area, options.seed, options.histories)
     tried = survivors = harmful = 0
     for mutant in takewhile(lambda _: time.monotonic() < deadline, drawn):
         tried += 1
         if suite.kills(mutant):
             continue
-        case, file = comparison.first_difference(mutant), Path(mutant.file)
-        survivors, harmful = survivors + 1, harmful + (case is not None)
+        case = comparison.first_difference(mutant)
+        file = Path(mutant.file)
+        survivors = survivors + 1
+        harmful = harmful + (case is not None)
         outcome = "survived" if case is None else "survived, and changes a verdict"
         print(f"{outcome}: {file.name}:{mutant.line} {mutant.description}", flush=True)
         if case is not None and options.store:

@@ -14,7 +14,9 @@ CLIENTS = 5
 
 def groups_of_rows(transactions: int, per_group: int, seed: int = 0) -> list[dict[str, Any]]:
     """Return a strictly serializable history: each transaction takes effect between its two lines."""
-    random, lines, running = Random(seed), [], {}
+    random = Random(seed)
+    lines = []
+    running = {}
     tables: dict[int, dict[int, int]] = {}
     number = 0
     while number < transactions or running:
@@ -36,12 +38,14 @@ def groups_of_rows(transactions: int, per_group: int, seed: int = 0) -> list[dic
                     "value": actions,
                 }
             )
-            running[process], number = lines[-1], number + 1
+            running[process] = lines[-1]
+            number = number + 1
     return lines
 
 
 def _action(random: Random, value: int) -> list[Any]:
-    row, where = random.randint(1, 4), ["mod", 3, random.randrange(3)]
+    row = random.randint(1, 4)
+    where = ["mod", 3, random.randrange(3)]
     reads = [["rp", where, None], ["rp", where, None], ["count", where, None], ["r", row, None]]
     return random.choice(
         [*reads, ["w", row, value], ["w", row, value], ["delete", row], ["update", where, value, None]]

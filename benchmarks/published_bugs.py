@@ -142,7 +142,8 @@ def one_try(name: str, number: int, arguments: argparse.Namespace) -> dict[str, 
 def report(name: str, tries: list[dict[str, Any]]) -> None:
     """Print what the tries of one search came to."""
     outcomes = sum((Counter(each["outcomes"]) for each in tries), Counter())
-    seconds, runs = sum(each["seconds"] for each in tries), outcomes.total()
+    seconds = sum(each["seconds"] for each in tries)
+    runs = outcomes.total()
     load = max(each["load"] for each in tries)
     print(
         f"{name}: {runs} runs in {seconds} s ({3600 * runs / seconds:.0f} an hour), "

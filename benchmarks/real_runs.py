@@ -26,7 +26,8 @@ def processor_seconds() -> float:
 def measure(python: str, words: list[str]) -> dict[str, float]:
     """Make one run, which has to be valid: another may have ended early."""
     with tempfile.TemporaryDirectory() as store:
-        began, computed = time.monotonic(), processor_seconds()
+        began = time.monotonic()
+        computed = processor_seconds()
         command = [python, "-m", "splitbrain", "run", *words, "--store", store, "--json"]
         verdict = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout)
         costs = {"seconds": time.monotonic() - began, "processor seconds": processor_seconds() - computed}
@@ -43,7 +44,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("words", nargs="+")
     options = parser.parse_args()
-    ours, others = [], []
+    ours = []
+    others = []
     for seed in range(options.rounds):
         words = [*options.words, f"--seed={seed}"]
         others.append(measure(options.other_python, words))

@@ -35,7 +35,8 @@ from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 
 SYSTEMS = ("paxos", "multipaxos", "raft", "two-phase-commit", "kv")
-SERVER, SOURCE = "quorum-store", Path(__file__).with_name("quorum_store")
+SERVER = "quorum-store"
+SOURCE = Path(__file__).with_name("quorum_store")
 VARIANTS = ("no-write-back", "minority-read", "minority-write", "own-version", "no-sync")
 
 
@@ -101,7 +102,8 @@ def main() -> None:
     parser.add_argument("--without", action="append", default=[])
     parser.add_argument("--splitbrain", default=str(Path(sys.executable).with_name("splitbrain")))
     options = parser.parse_args()
-    search, results = in_simulation if options.on == "sim" else on_processes, []
+    search = in_simulation if options.on == "sim" else on_processes
+    results = []
     for system, bug in targets(options.targets):
         print(f"{system:<18}{bug:<26}", end="", flush=True)
         with tempfile.TemporaryDirectory() as folder:

@@ -54,7 +54,8 @@ def changed(change: str, system: Any) -> AbstractContextManager[object]:
 def measure(change: str, files: list[Path]) -> Counter[str]:
     """Replay all files after a change; print those that end otherwise than they should, and the sum."""
     results: Counter[str] = Counter()
-    searched, slowest = 0, 0.0
+    searched = 0
+    slowest = 0.0
     for file in files:
         replayed = read_replay(file)
         system = registry.find("systems", replayed.case.system).value

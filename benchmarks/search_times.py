@@ -45,7 +45,8 @@ def search(order: dict[str, Any]) -> dict[str, Any]:
     """Make one search in this process, by the names that every release has."""
     explore = import_module("splitbrain.explore.explore")
     limits = import_module("splitbrain.explore.generate.space").Limits()
-    system, pilots = order["system"], Path(order["pilots"])
+    system = order["system"]
+    pilots = Path(order["pilots"])
     if not pilots.exists():
         pilots.write_bytes(pickle.dumps(explore.plan_campaign(system, (), limits).vocabulary))
     vocabulary = pickle.loads(pilots.read_bytes())  # noqa: S301  our own
@@ -130,7 +131,8 @@ def main() -> None:
     with nullcontext(asked.pilots) if asked.pilots else tempfile.TemporaryDirectory() as folder:
         for bug, subject in subjects(asked):
             for number in range(asked.tries):
-                seed, cells = asked.seed + number * SEEDS_BETWEEN_TRIES, [bug]
+                seed = asked.seed + number * SEEDS_BETWEEN_TRIES
+                cells = [bug]
                 for name, measured in times.items():
                     order = {**subject, "seconds": asked.seconds, "seed": seed}
                     order["pilots"] = f"{folder}/{name}-{bug.split()[0]}"

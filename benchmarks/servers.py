@@ -62,7 +62,8 @@ def attempt(row: Row, seed: int, misses: Path) -> dict[str, Any]:
         "--json",
     ]
     with tempfile.TemporaryDirectory() as store:
-        began, first = time.monotonic(), None
+        began = time.monotonic()
+        first = None
         with (
             tempfile.TemporaryFile() as out,
             subprocess.Popen([*command, "--store", store], stdout=out) as run,
@@ -93,7 +94,8 @@ def summary(row: Row, runs: list[dict[str, Any]]) -> tuple[str, bool]:
     """Return a row's line of the table, and whether its figures were reached."""
     came_out = sum(map(row.came_out, runs))
     wrongly_invalid = 0 if row.words else sum(each["code"] == 1 for each in runs)
-    longest, starts = max(each["seconds"] for each in runs), [each["first_operation"] for each in runs]
+    longest = max(each["seconds"] for each in runs)
+    starts = [each["first_operation"] for each in runs]
     others = f", {wrongly_invalid} invalid" if wrongly_invalid else ""
     line = (
         f"| `{row.arguments}` | {row.words or 'valid'} | {came_out} of {len(runs)}{others} | {longest:.0f} s "

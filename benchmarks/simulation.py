@@ -80,7 +80,8 @@ def part_of(module: str) -> str | None:
 
 def measure(system: str, seeds: int) -> Measured:
     """Run the seeds in this process, after one more that imports what checking needs."""
-    space, samples = survey(system, (), Limits()), Counter[str]()
+    space = survey(system, (), Limits())
+    samples = Counter[str]()
     milestones = milestones_of(space.described)
     summarise(space, draw(space, seeds), milestones)
 
@@ -93,7 +94,9 @@ def measure(system: str, seeds: int) -> Measured:
     signal.signal(signal.SIGPROF, sample)
     signal.setitimer(signal.ITIMER_PROF, SAMPLE_SECONDS, SAMPLE_SECONDS)
     gc.disable()  # as in the workers of a search: garbage is collected between runs
-    seconds, events, digest = 0.0, 0, 0
+    seconds = 0.0
+    events = 0
+    digest = 0
     for seed in range(seeds):
         begun = process_time()
         gc.collect(0)
@@ -161,9 +164,11 @@ def take_turns(processes: Sequence[subprocess.Popen[bytes]]) -> list[float]:
 def compare_campaigns(pythons: Sequence[str], systems: Sequence[str], seconds: float) -> None:
     """Give a campaign of each installation that many seconds, and print their runs."""
     with tempfile.TemporaryDirectory() as folder:
-        plan, hours = Path(folder, "plan.toml"), len(pythons) * seconds / 3600
+        plan = Path(folder, "plan.toml")
+        hours = len(pythons) * seconds / 3600
         plan.write_text(f"hours = {hours}\nseed = 0\n[[tests]]\nsystem = {json.dumps(systems)}\n")
-        outputs, processes = [Path(folder, f"{at}.json") for at in range(len(pythons))], []
+        outputs = [Path(folder, f"{at}.json") for at in range(len(pythons))]
+        processes = []
         for python, output in zip(pythons, outputs, strict=True):
             command = [python, "-m", "splitbrain", "campaign", str(plan), "--jobs=1", "--json"]
             command += ["--store", str(output.with_suffix(""))]

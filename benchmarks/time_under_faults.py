@@ -33,7 +33,11 @@ def histories_of(command: list[str]) -> list[TextIO]:
 def faults_of(history: TextIO) -> tuple[Counter[str], float]:
     """Return a run's occurrences of each fault, and the seconds under any or recovering from one."""
     lines = [json.loads(line) for line in history if line.endswith("\n")]
-    invoked, served, began, ended, kinds = {}, [], {}, {}, Counter[str]()
+    invoked = {}
+    served = []
+    began = {}
+    ended = {}
+    kinds = Counter[str]()
     for line in lines:
         if line["process"] == "nemesis":
             is_begin = line["value"]["phase"] == "begin"

@@ -58,7 +58,8 @@ class Progress:
 
     def follow(self, returns: Sequence[int]) -> None:
         """Begin to count `passed` for the key that has this column of returns."""
-        self._returns, self.passed = returns, 0
+        self._returns = returns
+        self.passed = 0
 
     def advance(self, returns: Sequence[int], ordered: int) -> None:
         """Note how far a search has got. One of a window or a projection has a column of its own."""
@@ -168,7 +169,8 @@ class Budget:
         left = None if self._configurations is None else self._configurations - self.spent
         share = Budget(None, self.max_memory_mb, self._clock)
         share.progress = self.progress
-        share.timeout, share._deadline = self.timeout, self._deadline
+        share.timeout = self.timeout
+        share._deadline = self._deadline
         share._configurations = share._most = configurations if left is None else min(configurations, left)
         return share
 
@@ -177,7 +179,8 @@ class Budget:
         share = Budget(timeout, self.max_memory_mb, self._clock)
         share.progress = self.progress
         if self._deadline is not None and (share._deadline is None or self._deadline < share._deadline):
-            share.timeout, share._deadline = self.timeout, self._deadline
+            share.timeout = self.timeout
+            share._deadline = self._deadline
         return share
 
     def absorb(self, share: Budget) -> bool:
@@ -217,7 +220,9 @@ class Watch:
 
     def begin(self, doing: str, count: int = 0) -> None:
         """Begin a pass of `count` steps (0: not counted). `doing` describes it, as in "sorting the calls"."""
-        self._doing, self._done, self._all = doing, 0, count
+        self._doing = doing
+        self._done = 0
+        self._all = count
         self._turns += 1
 
     def over(self, row: Sequence[T], doing: str) -> Iterable[T]:
@@ -231,7 +236,9 @@ class Watch:
             self.begin(doing, count)
             return chain.from_iterable(self._slices(row))
         # There may be a million small keys, so avoid every unneeded call.
-        self._doing, self._done, self._all = doing, count, count
+        self._doing = doing
+        self._done = count
+        self._all = count
         self._turns += count + 1
         if self._turns >= SLICE:
             self.look()

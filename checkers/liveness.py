@@ -155,7 +155,8 @@ def _asked(history: History) -> list[_Asked]:
 
 def _served(span: HealthySpan, successes: Sequence[_Asked], bound: int) -> list[_Asked]:
     """Return the operations whose ok shows that the nodes served in the span. Both go by completion."""
-    end, settled = attrgetter("end"), span.start + bound // 2
+    end = attrgetter("end")
+    settled = span.start + bound // 2
     within = successes[
         bisect_left(successes, span.start, key=end) : bisect_right(successes, span.end, key=end)
     ]
@@ -187,7 +188,8 @@ def _loads(
     waiting: Sequence[_Asked], start: int, end: int, pause: int
 ) -> Iterator[tuple[int, int, tuple[int, ...]]]:
     """Yield the periods of continuous load in an interval: start, end and operations."""
-    first, last = start, start
+    first = start
+    last = start
     members: list[int] = []
     for each in waiting:
         begin = max(each.begin, start)
@@ -212,7 +214,8 @@ def _distinct(stalls: Iterable[_Stall]) -> list[_Stall]:
 
 
 def _violation(stall: _Stall, history: History, bound: int, waits: Sequence[str]) -> Violation:
-    count, nodes = len(stall.waiting), stall.span.nodes
+    count = len(stall.waiting)
+    nodes = stall.span.nodes
     positions = [history.invoke[index] for index in stall.waiting]
     summary = (
         f"No operation was served from {_seconds(stall.start)} to {_seconds(stall.end)}, though"

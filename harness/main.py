@@ -82,26 +82,35 @@ def _tell_of_leftovers() -> None:
 
 
 def _main(words: Sequence[str]) -> int:
-    sentence, code = "", VALID
+    sentence = ""
+    code = VALID
     fields: dict[str, Any] = {}
     try:
         sentence, code = _run(words)
     except UnavailableFaultError as error:
-        sentence, code, fields = str(error), USAGE, {"lacks": error.lacks, "why": error.why}
+        sentence = str(error)
+        code = USAGE
+        fields = {"lacks": error.lacks, "why": error.why}
     except HostsAwayError as error:
-        sentence, code, fields = str(error), UNKNOWN, {"away": error.away}
+        sentence = str(error)
+        code = UNKNOWN
+        fields = {"away": error.away}
     except KeyboardInterrupt:
-        sentence, code = "Interrupted.", UNKNOWN
+        sentence = "Interrupted."
+        code = UNKNOWN
     except MemoryError:
-        sentence, code = "This machine ran out of memory; try a smaller input, or a larger machine.", UNKNOWN
+        sentence = "This machine ran out of memory; try a smaller input, or a larger machine."
+        code = UNKNOWN
     except OSError as error:
         _discard_output()
-        sentence, code = f"Operating system error: {error}.", HARNESS
+        sentence = f"Operating system error: {error}."
+        code = HARNESS
     except Exception:  # noqa: BLE001  a bug of ours must not pass for a verdict, whatever it is
         import traceback
 
         traceback.print_exc()
-        sentence, code = "Internal error in splitbrain; see the traceback above.", HARNESS
+        sentence = "Internal error in splitbrain; see the traceback above."
+        code = HARNESS
     if sentence:
         _print_error(sentence, code, fields, json_output="--json" in words)
     return code

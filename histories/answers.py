@@ -81,9 +81,11 @@ def read_returned_counts(draft: Draft) -> str:
     amounts: list[Any] = [draft.values[index] for index in additions]
     only_grows = all(type(amount) is int and amount > 0 for amount in amounts)
     if only_grows and any(draft.results[index] == 0 for index in answered):
-        name, when = GET_AND_ADD, "before"
+        name = GET_AND_ADD
+        when = "before"
     else:
-        name, when = ADD_AND_GET, "after"
+        name = ADD_AND_GET
+        when = "after"
     draft.functions[draft.functions.index("add")] = name
     return f"the result of an add was read as the counter's value {when} it ({name})"
 
@@ -92,12 +94,15 @@ def read_listed_accounts(draft: Draft) -> str:
     """Give a bank's lists the form of objects: rows of an account and its balance, and a transfer's parts."""
     changed = False
     for index, f in enumerate(draft.f):
-        value, result = draft.values[index], draft.results[index]
+        value = draft.values[index]
+        result = draft.results[index]
         if draft.functions[f] == "transfer" and (transfer := _named_transfer(value)):
-            draft.values[index], draft.results[index] = transfer, transfer if result == value else result
+            draft.values[index] = transfer
+            draft.results[index] = transfer if result == value else result
             changed = True
         elif draft.functions[f] == "read" and (balances := _named_balances(result)):
-            draft.results[index], changed = balances, True
+            draft.results[index] = balances
+            changed = True
     return "lists were read as accounts with their balances, or as from, to and amount" if changed else ""
 
 
@@ -115,13 +120,15 @@ def _named_transfer(value: Any) -> dict[str, Any] | None:
 def _named_balances(rows: Any) -> dict[str, Any] | None:
     """Return the balances of rows such as [0, 5] or {"id": 0, "balance": 5}, unless an account has two."""
     balances = {}
-    for row in rows if isinstance(rows, list) else ():
-        if isinstance(row, dict):
-            cells = [row[name] for name in sorted(row, key=lambda name: str(name).lower() in BALANCES)]
-            is_row = sum(str(name).lower() in BALANCES for name in row) == 1
-        else:
-            cells, is_row = row, isinstance(row, list)
-        if not is_row or len(cells) != 2 or type(cells[0]) not in (str, int) or str(cells[0]) in balances:
-            return None
-        balances[str(cells[0])] = cells[1]
+    if isinstance(rows, list):
+        for row in rows:
+            if isinstance(row, dict):
+                cells = [row[name] for name in sorted(row, key=lambda name: str(name).lower() in BALANCES)]
+                is_row = sum(str(name).lower() in BALANCES for name in row) == 1
+            else:
+                cells = row
+                is_row = isinstance(row, list)
+            if not is_row or len(cells) != 2 or type(cells[0]) not in (str, int) or str(cells[0]) in balances:
+                return None
+            balances[str(cells[0])] = cells[1]
     return balances or None

@@ -175,7 +175,8 @@ class HistoryBuilder:
                 f"process {process} completes {show(function)} at position {position}, but its open "
                 f"operation is the {self._describe(index)}",
             )
-        key, invoked = entry.get("key"), draft.keys.table[draft.key[index]]
+        key = entry.get("key")
+        invoked = draft.keys.table[draft.key[index]]
         if key is not None and identity(key) != identity(invoked):
             raise self._error(
                 position,
@@ -292,7 +293,8 @@ class HistoryBuilder:
         draft = self._draft
         for place, (index, result) in enumerate(draft.happened.items()):
             # It took effect at an unknown time, so treat it as returning after all other entries.
-            draft.status[index], draft.complete[index] = OK, draft.lines.count + place
+            draft.status[index] = OK
+            draft.complete[index] = draft.lines.count + place
             draft.results[index] = None if result is True else result
             if index in draft.written:
                 draft.written[index] = Written(draft.written[index].value, draft.results[index], OK)
@@ -339,7 +341,8 @@ class HistoryBuilder:
         """Split each pair into key and value; an operation that is no pair is an error."""
         draft = self._draft
         keys = []
-        draft.values, draft.results = list(draft.values), list(draft.results)  # a `Tabled` is slow to change
+        draft.values = list(draft.values)
+        draft.results = list(draft.results)  # a `Tabled` is slow to change
         for index, value in enumerate(draft.values):
             if not isinstance(value, list) or len(value) != 2:
                 what = f"the value of {self._function(index)} is {show(value)}"

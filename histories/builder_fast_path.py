@@ -27,23 +27,38 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
 
     The entry at that index, if any, has not changed the draft.
     """
-    latest, functions, keys = draft.latest, draft.function_numbers, draft.keys
+    latest = draft.latest
+    functions = draft.function_numbers
+    keys = draft.keys
     plain_keys = keys.plain
-    f_column, key_column, complete, status = draft.f, draft.key, draft.complete, draft.status
-    values, results, end_time = draft.values, draft.results, draft.end_time
+    f_column = draft.f
+    key_column = draft.key
+    complete = draft.complete
+    status = draft.status
+    values = draft.values
+    results = draft.results
+    end_time = draft.end_time
     errors, unapplied = draft.errors, draft.unapplied
-    add_process, add_f, add_key = draft.process.append, f_column.append, key_column.append
-    add_status, add_invoke, add_complete = status.append, draft.invoke.append, complete.append
-    add_time, add_end_time = draft.time.append, end_time.append
-    add_value, add_result = values.append, results.append
-    count, offset = len(f_column), draft.lines.count - start
+    add_process = draft.process.append
+    add_f = f_column.append
+    add_key = key_column.append
+    add_status = status.append
+    add_invoke = draft.invoke.append
+    add_complete = complete.append
+    add_time = draft.time.append
+    add_end_time = end_time.append
+    add_value = values.append
+    add_result = results.append
+    count = len(f_column)
+    offset = draft.lines.count - start
     is_native = NATIVE_FIELDS.issuperset
     number = start
     try:
         for number in range(start, len(entries)):
             entry = entries[number]
             process, kind = entry["process"], entry["type"]
-            key, time = entry.get("key"), entry.get("time", NO_TIME)
+            key = entry.get("key")
+            time = entry.get("time", NO_TIME)
             function = functions[entry["f"]]
             if (
                 process.__class__ is not int
@@ -76,7 +91,9 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
                 latest[process] = count
                 count += 1
             else:
-                ended, applied, error = STATUS_OF_TYPE[kind], entry.get("applied", True), entry.get("error")
+                ended = STATUS_OF_TYPE[kind]
+                applied = entry.get("applied", True)
+                error = entry.get("error")
                 if (
                     index is None
                     or complete[index] != NEVER

@@ -151,14 +151,17 @@ def sort_by(values: Column, places: Column) -> None:
     """Stably sort the indices in `places` by their values."""
     if len(places) <= _FEW:
         for end in range(1, len(places)):
-            place, hole = places[end], end
+            place = places[end]
+            hole = end
             while hole > 0 and values[places[hole - 1]] > values[place]:
                 places[hole] = places[hole - 1]
                 hole -= 1
             places[hole] = place
         return
     differing = _differing_bits(values, places)
-    given, spare, counts = places, zeros(len(places)), zeros(1 << _DIGIT)
+    given = places
+    spare = zeros(len(places))
+    counts = zeros(1 << _DIGIT)
     for shift in range(0, 64, _DIGIT):
         if differing >> shift & (len(counts) - 1):
             _sort_by_digit(values, shift, counts, given, spare)
@@ -170,7 +173,9 @@ def sort_by(values: Column, places: Column) -> None:
 @part
 def _differing_bits(values: Column, places: Column) -> int:
     """Return the bits in which the values differ, or 0 if they are in order already."""
-    differing, rising, before = 0, True, values[places[0]]
+    differing = 0
+    rising = True
+    before = values[places[0]]
     for place in places:
         differing |= values[place] ^ before
         rising = rising and before <= values[place]
@@ -216,11 +221,15 @@ def mixed(code: int, value: int) -> int:
 @kernel
 def number_cells(cells: Column, first: int, numbers: Column) -> Column:
     """Run `number_rows` on the columns concatenated in `cells`; return the first index of each number."""
-    count, distinct, size, places = len(numbers), 0, 1, zeros(len(numbers))
+    count = len(numbers)
+    distinct = 0
+    size = 1
+    places = zeros(len(numbers))
     if len(cells) == count:
         least = most = cells[0] if count > 0 else 0
         for cell in cells:
-            least, most = min(least, cell), max(most, cell)
+            least = min(least, cell)
+            most = max(most, cell)
         if -count <= least and most <= 2 * count:
             distinct = _number_small(cells, least, zeros(most - least + 1), first, numbers, places)
             return shorter(places, distinct)
@@ -228,7 +237,8 @@ def number_cells(cells: Column, first: int, numbers: Column) -> Column:
         size *= 2
     table = zeros(size)  # a hash table of the first place of each row, plus 1
     for row in range(count):
-        slot, cell = 0, row
+        slot = 0
+        cell = row
         while cell < len(cells):
             slot = mixed(slot, cells[cell])
             cell += count
@@ -238,7 +248,9 @@ def number_cells(cells: Column, first: int, numbers: Column) -> Column:
         if table[slot]:
             numbers[row] = numbers[table[slot] - 1]
         else:
-            table[slot], places[distinct], numbers[row] = row + 1, row, first + distinct
+            table[slot] = row + 1
+            places[distinct] = row
+            numbers[row] = first + distinct
             distinct += 1
     return shorter(places, distinct)
 
@@ -261,5 +273,6 @@ def _number_small(  # noqa: PLR0917 - a kernel takes positional arguments
 @part
 def _same_rows(cells: Column, count: int, one: int, other: int) -> bool:
     while one < len(cells) and cells[one] == cells[other]:
-        one, other = one + count, other + count
+        one = one + count
+        other = other + count
     return one >= len(cells)

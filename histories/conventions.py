@@ -66,7 +66,9 @@ def settle(draft: Draft, functions: Collection[str] = ()) -> list[str]:
     `functions` are those of the models that the history may be about. None is renamed to any other.
     """
     notes = _settle_spelling(draft)
-    values, results, status = list(draft.values), list(draft.results), array("q", draft.status)
+    values = list(draft.values)
+    results = list(draft.results)
+    status = array("q", draft.status)
     for note in _adapt_to_models(draft, functions):
         notes.append(note if isinstance(note, Convention) else Convention(note))
     if (values, results, status) != (draft.values, draft.results, draft.status):
@@ -169,7 +171,8 @@ def _drop_empty_arguments(draft: Draft, number: int) -> None:
 def _count_in_integers(draft: Draft) -> None:
     numbers = (each for each in chain(draft.values, draft.results) if each is not None)
     if all(type(each) is float and type(whole(each)) is int for each in numbers):
-        draft.values, draft.results = list(map(whole, draft.values)), list(map(whole, draft.results))
+        draft.values = list(map(whole, draft.values))
+        draft.results = list(map(whole, draft.results))
 
 
 def _name_transactions(draft: Draft) -> str:
@@ -255,7 +258,8 @@ def _are_booleans(answered: _Answered) -> bool:
 
 def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
     """Interpret the results of a function; return a remark if they were not values."""
-    yes_or_no, is_dropped = _are_booleans(answered), False
+    yes_or_no = _are_booleans(answered)
+    is_dropped = False
     if yes_or_no and name in COMPARE_AND_SET:
         draft.unapplied.update(index for index, answer in zip(*answered, strict=True) if answer is False)
         what = "whether the comparison matched"
@@ -279,9 +283,11 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
         and not _is_request(draft.values[answered.indices[0]])
         and all(isinstance(answer, str | int | float | dict) for answer in answered.answers)
     ):
-        what, is_dropped = "a version or the previous value, and ignored", True
+        what = "a version or the previous value, and ignored"
+        is_dropped = True
     elif name == "delete" and {"get", "read"} & set(draft.functions):
-        what, is_dropped = "a count or the previous value, and ignored", True
+        what = "a count or the previous value, and ignored"
+        is_dropped = True
     else:
         return ""
     for index in answered.indices:
@@ -293,7 +299,8 @@ def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
 def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> str:
     """Mark each write that returned false as indeterminate: it was refused, or its key existed."""
     for index, answer in zip(*answered, strict=True):
-        draft.status[index], draft.results[index] = OK if answer else INFO, None
+        draft.status[index] = OK if answer else INFO
+        draft.results[index] = None
     return DoubtfulConvention(
         f"{name} returned false {answered.answers.count(False):,} of {len(answered.answers):,} times, which "
         "may mean that it was refused or that the key existed; log refusals with the type fail, and other "

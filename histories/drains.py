@@ -41,7 +41,9 @@ def _parts(draft: Draft, row: int, source: str) -> list[Part]:
     def dequeue(place: int, element: object = None) -> Part:
         return part_of(draft, row, place)._replace(f="dequeue", result=element)
 
-    whole, begin, end = part_of(draft, row), draft.invoke[row], draft.complete[row]
+    whole = part_of(draft, row)
+    begin = draft.invoke[row]
+    end = draft.complete[row]
     if whole.f != DRAIN:
         return [whole]
     if whole.status == FAIL:
@@ -74,7 +76,8 @@ def _left_over(draft: Draft, drain: int) -> int:
 
 def _rows(draft: Draft, drain: int, f: str) -> list[int]:
     """Return the non-failed operations of function `f` on the same queue as a drain."""
-    number, key = draft.function_numbers.get(f), draft.key[drain]
+    number = draft.function_numbers.get(f)
+    key = draft.key[drain]
     return [
         row
         for row, (each, of) in enumerate(zip(draft.f, draft.key, strict=True))

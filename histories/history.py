@@ -244,7 +244,9 @@ class History(Sequence[Operation]):
         """Return the history with the values and results that its file has, for a user's own model."""
         if not self.written:
             return self
-        values, results, status = list(self.values), list(self.results), array("q", self.status)
+        values = list(self.values)
+        results = list(self.results)
+        status = array("q", self.status)
         unread = dict(self.unread)
         for index, original in self.written.items():
             values[index], results[index], status[index] = original
@@ -281,7 +283,9 @@ class History(Sequence[Operation]):
         return self._build(range(len(self))[index])
 
     def _build(self, index: int) -> Operation:
-        complete, time, end_time = self.complete[index], self.time[index], self.end_time[index]
+        complete = self.complete[index]
+        time = self.time[index]
+        end_time = self.end_time[index]
         return Operation(
             index=index,
             process=self.process[index],
@@ -313,7 +317,8 @@ class Lines:
         self.count = 0
         """Entries so far: the position of the next one."""
         self._latest = -1
-        self._positions, self._lines = array("q"), array("q")
+        self._positions = array("q")
+        self._lines = array("q")
 
     def add(self, line: int, count: int = 1) -> None:
         """Record that the next `count` entries are on consecutive lines starting at `line`."""
@@ -365,9 +370,14 @@ class Draft:
 
     def __init__(self) -> None:
         self.lines = Lines()
-        self.process, self.f, self.key = array("q"), array("q"), array("q")
-        self.status, self.invoke, self.complete = array("q"), array("q"), array("q")
-        self.time, self.end_time = array("q"), array("q")
+        self.process = array("q")
+        self.f = array("q")
+        self.key = array("q")
+        self.status = array("q")
+        self.invoke = array("q")
+        self.complete = array("q")
+        self.time = array("q")
+        self.end_time = array("q")
         self.values: list[Any] = []
         self.results: list[Any] = []
         self.unapplied: set[int] = set()

@@ -71,7 +71,9 @@ def cluster_of(history: Path) -> Cluster | None:
     test = _beginning(folder, "test.jepsen", "test.fressian")
     if not log and not test:
         return None
-    nodes, concurrency, start = NODES.search(log), CONCURRENCY.search(log), CLOCK_START.search(log)
+    nodes = NODES.search(log)
+    concurrency = CONCURRENCY.search(log)
+    start = CLOCK_START.search(log)
     logged = defaultdict(list)
     # The history of one key lacks most of the logged events.
     if start is None and folder == history.absolute().parent:
@@ -99,7 +101,8 @@ def _stored_nodes(test: bytes) -> list[bytes]:
     """Return all names of the nodes, or none: with a part of them, processes would get the wrong ones."""
     if not (found := STORED_NODES.search(test)):
         return []
-    names, end = [], found.end()
+    names = []
+    end = found.end()
     for _ in range(_length(found, EMPTY_LIST)):
         string = STORED_STRING.match(test, end)
         if string is None or (end := string.end() + _length(string, EMPTY_STRING)) > len(test):

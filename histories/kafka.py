@@ -49,12 +49,13 @@ def offsets_in(asked: Any, told: Any) -> list[float | None]:
     Jepsen logs the offsets that sends were given before the commit timed out.
     """
     offsets: list[float | None] = []
-    for pair in zip(asked, told, strict=False) if type(asked) is type(told) is list else ():
-        match pair:
-            case ["send", log, value], ["send", same_log, [int(offset), sent]]:
-                offsets.append(offset if (log, value) == (same_log, sent) else None)
-            case _:
-                offsets.append(None)
+    if type(asked) is type(told) is list:
+        for pair in zip(asked, told, strict=False):
+            match pair:
+                case ["send", log, value], ["send", same_log, [int(offset), sent]]:
+                    offsets.append(offset if (log, value) == (same_log, sent) else None)
+                case _:
+                    offsets.append(None)
     return offsets if offsets.count(None) < len(offsets) else []
 
 
@@ -65,9 +66,12 @@ def as_logs(history: History) -> History:
     draft = Draft()
     for name in ("process", "f", "key", "status", "invoke", "complete", "time", "end_time"):
         setattr(draft, name, getattr(history, name))
-    draft.values, draft.results = list(history.values), list(history.results)
-    draft.functions, draft.keys.table = list(history.functions), list(history.keys)
-    draft.errors, draft.nemesis = dict(history.errors), [dict(each) for each in history.nemesis]
+    draft.values = list(history.values)
+    draft.results = list(history.results)
+    draft.functions = list(history.functions)
+    draft.keys.table = list(history.keys)
+    draft.errors = dict(history.errors)
+    draft.nemesis = [dict(each) for each in history.nemesis]
     draft.lines = history.lines or Lines.of([1])
     return by_log(draft, history.source).history(history.source, (*history.notes, REMARK))
 
@@ -78,7 +82,8 @@ def by_log(draft: Draft, source: str) -> Draft:
     polled: dict[int, dict[str, Any]] = defaultdict(dict)
     subscribed = "subscribe" in draft.functions
     for row, f in enumerate(draft.f):
-        last, of_logs = polled[draft.process[row]], draft.functions[f] in OF_LOGS
+        last = polled[draft.process[row]]
+        of_logs = draft.functions[f] in OF_LOGS
         if not of_logs or draft.status[row] != OK:
             last.clear()
         if of_logs:
@@ -98,7 +103,8 @@ def _continued(part: Part, last: dict[str, Any]) -> Part:
 
 
 def _parts(draft: Draft, row: int, source: str) -> Iterator[Part]:
-    known, places = draft.status[row] == OK, count()
+    known = draft.status[row] == OK
+    places = count()
 
     def part(f: str, log: Any, value: Any, result: Any) -> Part:
         # Poll results use logs as object keys, so log numbers are strings there.

@@ -77,7 +77,8 @@ def read_history(
     """
     if format not in FORMATS:
         raise ValueError(f"unknown format {format!r}, expected one of {', '.join(FORMATS)}")
-    files, history = files_of(Path(path)), None
+    files = files_of(Path(path))
+    history = None
     if len(files) == 1 and not names and format in ("auto", "jsonl", "edn") and keyed in KEYED:
         with collection_paused():
             scanned = _scanned(
@@ -143,7 +144,9 @@ class _Gathered:
         self, source: str, names: Names, files: Sequence[Path] = (), *, keeps_records: bool = False
     ) -> None:
         self._keeps_records = keeps_records
-        self.source, self.names, self.files = source, names, files
+        self.source = source
+        self.names = names
+        self.files = files
         self.builder = HistoryBuilder(source)
         self.records: list[LogRecord] = []
         self.notes: list[str] = []

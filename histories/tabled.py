@@ -34,11 +34,19 @@ class Tabled(list[Any]):
     def of(cls, table: list[Any], places: Column) -> Tabled:
         """Take values from a table, which must not be changed any more."""
         values = cls(map(table.__getitem__, places))
-        values.table, values.places = table, places
+        values.table = table
+        values.places = places
         return values
 
-    __setitem__, __delitem__ = _forgetting(list.__setitem__), _forgetting(list.__delitem__)
-    __iadd__, __imul__ = _forgetting(list.__iadd__), _forgetting(list.__imul__)
-    append, extend, insert = _forgetting(list.append), _forgetting(list.extend), _forgetting(list.insert)
-    pop, remove, clear = _forgetting(list.pop), _forgetting(list.remove), _forgetting(list.clear)
-    reverse, sort = _forgetting(list.reverse), _forgetting(list.sort)
+    __setitem__ = _forgetting(list.__setitem__)
+    __delitem__ = _forgetting(list.__delitem__)
+    __iadd__ = _forgetting(list.__iadd__)
+    __imul__ = _forgetting(list.__imul__)
+    append = _forgetting(list.append)
+    extend = _forgetting(list.extend)
+    insert = _forgetting(list.insert)
+    pop = _forgetting(list.pop)
+    remove = _forgetting(list.remove)
+    clear = _forgetting(list.clear)
+    reverse = _forgetting(list.reverse)
+    sort = _forgetting(list.sort)

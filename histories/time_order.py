@@ -163,14 +163,16 @@ def _error(history: History, index: int, what: str) -> HistoryError:
 
 
 def _named(history: History, index: int) -> str:
-    lines, name = history.lines, history.functions[history.f[index]]
+    lines = history.lines
+    name = history.functions[history.f[index]]
     return name if lines is None else f"{name} of line {lines[history.invoke[index]]}"
 
 
 def _placed(history: History, events: Sequence[_Event]) -> History:
     """Return the history with positions renumbered in the order of `events`."""
     order = [event.operation for event in events if not event.ends and event.operation != _NEMESIS]
-    invoke, complete = array("q", history.invoke), array("q", history.complete)
+    invoke = array("q", history.invoke)
+    complete = array("q", history.complete)
     moved = {}
     for place, event in enumerate(events):
         if event.operation == _NEMESIS:

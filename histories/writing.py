@@ -36,7 +36,8 @@ def to_edn(history: History) -> Iterator[str]:
         if fields.pop("final", False):
             fields["seek-to-beginning?" if operation.f == "assign" else "final?"] = True
         if fields.pop("applied", True) is False:
-            fields["type"], fields["error"] = "fail", "unequal"
+            fields["type"] = "fail"
+            fields["error"] = "unequal"
         named = [f":{name} {_edn(value, name)}" for name, value in fields.items()]
         yield f"{{{', '.join(named)}}}"
 
@@ -57,7 +58,8 @@ FORMS = {".jsonl": to_jsonl, ".edn": to_edn, ".json": to_porcupine}
 
 def _apart(history: History) -> Iterator[Operation]:
     """Yield the operations, with a new process where theirs is busy: the parts of a drain overlap."""
-    spare, busy = count(max(history.process, default=0) + 1), dict[int, int]()
+    spare = count(max(history.process, default=0) + 1)
+    busy = dict[int, int]()
     for each in history:
         if each.invoke < busy.get(each.process, 0):
             yield replace(each, process=next(spare))

@@ -47,7 +47,8 @@ class Kernels(Extension):
 
     def __init__(self, package: str, tree: Tree, kernels: Sequence[tuple[str, str]]) -> None:
         super().__init__(f"{package}._kernels", [], extra_compile_args=FLAGS)
-        self._tree, self._kernels = tree, kernels
+        self._tree = tree
+        self._kernels = kernels
 
     @cached_property
     def code(self) -> str:
@@ -74,7 +75,8 @@ class WholeModule(Extension):
     ) -> None:
         # Floats must round as in the interpreter, which never fuses a multiplication with an addition.
         super().__init__(f"{package}.{folder}.{module}", [], extra_compile_args=[*FLAGS, "-ffp-contract=off"])
-        self.code, self._declared = code, declared
+        self.code = code
+        self._declared = declared
         self._file = Path(*package.split("."), f"{module}.py")
         self.inputs = [str(self._file), code, DIRECTIVES, *declared.values()]
 
@@ -92,11 +94,13 @@ class WholeModule(Extension):
 
 def whole_modules(harness: Path) -> list[Extension]:
     """Return an extension for each module that is compiled as a whole."""
-    listed, found = run_path(str(harness / "kernels/runtime.py")), []
+    listed = run_path(str(harness / "kernels/runtime.py"))
+    found = []
     for package, modules in listed["by_package"]().items():
         home = harness.joinpath(*package.split(".")[1:])
         sources = {module: (home / f"{module}.py").read_text(encoding="utf-8") for module in modules}
-        folder, declared = listed["compiled_folder"](package, str(home)), declarations(sources)
+        folder = listed["compiled_folder"](package, str(home))
+        declared = declarations(sources)
         found += [WholeModule(package, folder, module, code, declared) for module, code in sources.items()]
     return found
 
@@ -173,7 +177,8 @@ class BuildKernels(build_ext):
         return True
 
     def _compile(self, missing: Sequence[Kernels | WholeModule]) -> None:
-        folders, arguments = [], []
+        folders = []
+        arguments = []
         for extension in missing:
             folder = Path(self.build_temp, extension.name).resolve()
             folder.mkdir(exist_ok=True)

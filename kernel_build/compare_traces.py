@@ -30,7 +30,8 @@ def digests(seeds: int, *, compiled: bool) -> dict[str, str]:
         for module in modules:
             if ("_compiled_" in str(import_module(f"{package}.{module}").__file__)) != compiled:
                 sys.exit(f"{package}.{module} is {'not ' * compiled}compiled, so nothing would be compared.")
-    found, has_adversary = {}, False
+    found = {}
+    has_adversary = False
     for system in registry.names("systems"):
         space = survey(system, (), Limits())
         for seed in range(seeds):

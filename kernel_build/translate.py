@@ -127,7 +127,9 @@ class _Function(ast.NodeTransformer):
     """One kernel or part. Variables get the prefix `v_`, which keeps them apart from Cython's keywords."""
 
     def __init__(self, module: _Module, written: Callable[..., Any], symbol: str) -> None:
-        self.module, self.written, self.symbol = module, written, symbol
+        self.module = module
+        self.written = written
+        self.symbol = symbol
         (node,) = ast.parse(module.tree.runtime.source_of(written)).body
         assert isinstance(node, ast.FunctionDef)
         self.parameters = {
@@ -308,7 +310,8 @@ class _Function(ast.NodeTransformer):
         return ast.Name(self._call(node))
 
     def _call(self, node: ast.Call) -> str:
-        name, called = ast.unparse(node.func), self._called(node)
+        name = ast.unparse(node.func)
+        called = self._called(node)
         if name == "len":
             return f"wide({self._buffer(node.args[0])}.size)"
         if called is not None:
@@ -317,7 +320,8 @@ class _Function(ast.NodeTransformer):
                 for each in node.args
             )
             return f"c_{called.symbol}({', '.join(passed)})"
-        built_in, kind = self._built_in(node), self._kind(node)
+        built_in = self._built_in(node)
+        kind = self._kind(node)
         if built_in == "eight_bytes":
             text = self._buffer(node.args[0])
             return f"eight_bytes({text}.data, {text}.size, at({self._text(node.args[1])}, {text}.size))"
@@ -361,6 +365,7 @@ class _Function(ast.NodeTransformer):
             place = f"v_{len(self.variables)}"
             self.variables[place[2:]] = "long long"
             steps.append(ast.Assign([node.target], ast.Name(f"{buffer}.data[{place}]")))
-            node.target, node.iter = ast.Name(place), ast.Name(f"range({buffer}.size)")
+            node.target = ast.Name(place)
+            node.iter = ast.Name(f"range({buffer}.size)")
         node.body[:0] = steps
         return node

@@ -30,7 +30,8 @@ def describe_crash(error: BaseException) -> str:
     own = own or [each for each in frames if is_authors(str(each[0].f_globals.get("__name__", "")))]
     if not own:
         return text
-    code, line = own[-1][0].f_code, own[-1][1]
+    code = own[-1][0].f_code
+    line = own[-1][1]
     return f"{text} ({Path(code.co_filename).name}, line {line}, in {code.co_name})"
 
 

@@ -32,7 +32,9 @@ OWN_PROCESS = "own-process"
 
 def uploaded(word: object) -> str:
     """Return a word of a command, or the path of the uploaded copy if it names a file that has one."""
-    path, bundle, shipped = str(word), os.environ.get(BUNDLE), sys.modules.get("extensions")
+    path = str(word)
+    bundle = os.environ.get(BUNDLE)
+    shipped = sys.modules.get("extensions")
     if bundle and shipped is not None and hasattr(shipped, "ORIGIN"):
         path = path.replace(shipped.__path__[0], shipped.ORIGIN)  # a class's `__file__` is in an archive
     return bundle + path if bundle and path.startswith("/") and os.access(bundle + path, os.F_OK) else path

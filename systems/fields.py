@@ -80,7 +80,8 @@ class Fields:
     def _reader(self) -> Callable[[Body], tuple[Json, ...] | None]:
         names = list(self._types)
         scope: dict[str, Any] = {"known": {"type", *names}, "NoneType": type(None)}
-        lines, tests = [], []
+        lines = []
+        tests = []
         for at, name in enumerate(names):
             if name in self._defaults:
                 scope[f"default{at}"] = self._defaults[name]
@@ -159,12 +160,14 @@ def _text(annotation: Any) -> str:
 def _inside(annotation: ast.expr) -> Callable[[Json], bool]:
     """Return a predicate that checks a value against an annotation, to its full depth."""
     if isinstance(annotation, ast.BinOp):  # a union
-        left, right = _inside(annotation.left), _inside(annotation.right)
+        left = _inside(annotation.left)
+        right = _inside(annotation.right)
         return lambda value: left(value) or right(value)
     parts: list[ast.expr] = []
     if isinstance(annotation, ast.Subscript):
         inner = annotation.slice
-        parts, annotation = inner.elts if isinstance(inner, ast.Tuple) else [inner], annotation.value
+        parts = inner.elts if isinstance(inner, ast.Tuple) else [inner]
+        annotation = annotation.value
     name = ast.unparse(annotation)
     types = TYPES.get(name, ())
     tests = [_inside(part) for part in parts if ast.unparse(part) != "..."]

@@ -161,7 +161,8 @@ class KeyValueRequests(Requests):
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
         """Return the operation's completion, or None if the answer is not a result."""
-        kind, code = REQUESTS[f], answer.get("code")
+        kind = REQUESTS[f]
+        code = answer.get("code")
         if answer["type"] == "error":
             if code == KEY_DOES_NOT_EXIST and kind in ("read", "delete"):
                 return Complete("ok", None if kind == "read" else value)

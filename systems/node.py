@@ -121,7 +121,9 @@ class Node(contract.BaseNode):
         self._compaction_threshold: int | None = self.settings.get("compact_after")
         self._records_in_log = self._records_at_last_step = self._records_after_compaction = 0
         handlers = handlers_of(type(self))
-        self._on, self._serve, self._wrote = handlers["on_"], handlers["serve_"], handlers["wrote_"]
+        self._on = handlers["on_"]
+        self._serve = handlers["serve_"]
+        self._wrote = handlers["wrote_"]
         self._effects_of_setup = self.effects
         self.setup()
         if self.newest is not None:
@@ -242,7 +244,8 @@ class Node(contract.BaseNode):
             if latest is None or msg_id > latest.msg_id:
                 latest = self._latest_requests[client] = _LatestRequest(msg_id)
             if msg_id == latest.msg_id:
-                latest.answer, latest.unanswered = body, 0
+                latest.answer = body
+                latest.unanswered = 0
             return
         if msg_id == latest.msg_id:
             if not latest.unanswered:

@@ -69,7 +69,8 @@ class Conversation:
         self.lines_printed = 0
         self.has_sent = False
         """Whether the program has printed a message other than its start-up replies."""
-        self._write, self._ids = write, ids or count(1)
+        self._write = write
+        self._ids = ids or count(1)
         self._startup = deque(enumerate([{"type": "init", "node_id": node, "node_ids": [*names]}, *setup], 1))
         self._held_requests: list[bytes] = []
         self._held_messages: list[bytes] | None = []

@@ -162,7 +162,8 @@ class Run:
 
     def undisturbed(self, start: int, end: int, *names: str) -> int:
         """Return how long, between two times, these members were all running and able to communicate."""
-        total, since = 0, start
+        total = 0
+        since = start
         free = True
         first, last = (bisect_left(self.disturbances, time, key=attrgetter("time")) for time in (start, end))
         for each in self.disturbances[max(0, min(first, last) - 1) : last]:

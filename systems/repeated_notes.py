@@ -39,8 +39,10 @@ def without_known_repeats(effects: Iterable[Effect], known: set[str]) -> list[Ef
         ),
         {},
     )
-    places, repeats = list(replay), list(replay.values())
-    digest, equal = blake2b(digest_size=12), 0
+    places = list(replay)
+    repeats = list(replay.values())
+    digest = blake2b(digest_size=12)
+    equal = 0
     for end in range(NOTES_IN_A_BLOCK, len(repeats) + 1, NOTES_IN_A_BLOCK):
         digest.update(ascii([note[:2] for note in repeats[end - NOTES_IN_A_BLOCK : end]]).encode())
         if digest.hexdigest() in known:  # it covers all blocks so far

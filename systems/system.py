@@ -85,7 +85,8 @@ class SeededBugs(list[Bug]):
 
     def __init__(self, roles: Mapping[str, type[BaseNode]], **options: Json) -> None:
         """`roles` has the correct nodes from which the bugs derive, and `options` what all bugs share."""
-        self._roles, self._options = roles, options
+        self._roles = roles
+        self._options = options
 
     def seed(
         self, number: str, verdicts: str, source: str, *, plan: str = "", **options: Json
@@ -95,12 +96,14 @@ class SeededBugs(list[Bug]):
         The class `NoFencing` is the bug `no-fencing`, whose plan is `no-fencing.json` unless `plan` names
         another. The first line of its docstring is the bug's summary.
         """
-        needs, kinds = options.pop("needs", ()), tuple(verdicts.split())
+        needs = options.pop("needs", ())
+        kinds = tuple(verdicts.split())
 
         def add(node: NodeClass) -> NodeClass:
             name = re.sub(r"\B(?=[A-Z])", "-", node.__name__).lower()
             sentence = (node.__doc__ or "").partition("\n")[0].removesuffix(".")
-            summary, file = sentence[:1].lower() + sentence[1:], plan or f"{name}.json"
+            summary = sentence[:1].lower() + sentence[1:]
+            file = plan or f"{name}.json"
             changes = {role: node for role, correct in self._roles.items() if issubclass(node, correct)}
             self.append(
                 Bug(name, number, summary, source, kinds, changes, file, self._options | options, needs)
@@ -170,10 +173,11 @@ class System:
         roles = vars(cls).get("roles")
         if vars(cls).keys() & {"roles", "settings"} and "bounded_log" not in vars(cls):
             cls.bounded_log = False
-        for role in roles.values() if isinstance(roles, dict) else ():
-            node = getattr(role, "node", None)
-            if isinstance(node, type) and issubclass(node, External):
-                node.complete_system(cls)
+        if isinstance(roles, dict):
+            for role in roles.values():
+                node = getattr(role, "node", None)
+                if isinstance(node, type) and issubclass(node, External):
+                    node.complete_system(cls)
 
     @classmethod
     def for_run(cls, workload: type, settings: Mapping[str, Json]) -> type[System]:

@@ -56,7 +56,8 @@ def members_of(
     members = []
     single = {name for name, role in roles.items() if counts.get(name, role.count) == role.groups == 1}
     for name, role in roles.items():
-        stem, count = "n" if len(roles) == 1 else name, counts.get(name, role.count)
+        stem = "n" if len(roles) == 1 else name
+        count = counts.get(name, role.count)
         # The second member of `worker` must not have the name of the role `worker2`.
         while count > 1 and len(roles) > 1 and not single.isdisjoint(f"{stem}{n + 1}" for n in range(count)):
             stem += "-"

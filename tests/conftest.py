@@ -127,11 +127,13 @@ def wait_until():
 @contextmanager
 def stall_meter():
     """Yield a list whose only item is the longest time for which a runnable thread got no processor."""
-    longest, over = [0.0], threading.Event()
+    longest = [0.0]
+    over = threading.Event()
 
     def measure():
         while True:
-            began, computed = time.monotonic(), time.thread_time()
+            began = time.monotonic()
+            computed = time.thread_time()
             done = over.wait(0.1)
             while time.thread_time() < computed + 0.005:  # the scheduler favours a thread that only sleeps
                 pass
@@ -199,7 +201,8 @@ def pytest_terminal_summary(terminalreporter):
 
 def _remedies(reasons):
     """Return a line for each thing that would let skipped tests run."""
-    packages, counts = set(), Counter()
+    packages = set()
+    counts = Counter()
     for reason in reasons:
         if "root" in reason:
             counts["run as root, on a machine with network namespaces and /dev/fuse"] += 1

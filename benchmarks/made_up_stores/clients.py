@@ -21,7 +21,9 @@ class Clients:
 
     def __init__(self, store: Store, operations: int, timeouts: float, broken: range, seed: int) -> None:
         self.lines: list[Line] = []
-        self._store, self._timeouts, self._broken = store, timeouts, broken
+        self._store = store
+        self._timeouts = timeouts
+        self._broken = broken
         self._random = Random(seed)
         self._numbers = iter(range(1, operations + 1))
         self._now = 0.0

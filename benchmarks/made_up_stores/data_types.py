@@ -23,7 +23,8 @@ class Registers(Store):
         if "read" in self.functions:
             old, new = random.choices(range(VALUES), k=2)
             return call(f, {"write": new, "cas": [old, new]}.get(f))
-        key, text = str(random.randrange(10)), f"x{number}y"
+        key = str(random.randrange(10))
+        text = f"x{number}y"
         return call(f, {"put": text, "append": text, "cas": [self.held.get(key), text]}.get(f), key=key)
 
     def serve(self, f: str, value: Any, line: Line) -> Line:
@@ -174,7 +175,8 @@ class Container(Store):
     """A queue, stack or priority queue of unique values."""
 
     def __init__(self, put: str, take: str) -> None:
-        self.put, self.take = put, take
+        self.put = put
+        self.take = take
         self.items: list[int] = []
 
     def ask(self, random: Random, number: int) -> Line:

@@ -26,8 +26,10 @@ def of_serial_order(inference: Inference, model: str, serial: Column) -> dict[st
     history = inference.transactions.history
     groups = picked(history.key, serial)
     by_group = places_in_order(groups)
-    groups, order = picked(groups, by_group), plain(picked(picked(history.invoke, serial), by_group))
-    keys, begin = [], 0
+    groups = picked(groups, by_group)
+    order = plain(picked(picked(history.invoke, serial), by_group))
+    keys = []
+    begin = 0
     for group, key in enumerate(history.keys):
         end = bisect_right(groups, group)
         keys.append({"key": key, "order": order[begin:end]})

@@ -160,7 +160,8 @@ def _decide(inference: Inference, consistency: str, model: str, most_reordered: 
     violations = [
         violation_of_flaw(flaw, inference) for flaw in inference.flaws() if flaw.anomaly in forbidden
     ]
-    undecided, advice = inference.undecided, ""
+    undecided = inference.undecided
+    advice = ""
     try:
         if consistency in WEAK and not undecided:
             violations += _weak_violations(inference, consistency)
@@ -244,7 +245,8 @@ def _explain(inference: Inference, consistency: str, model: str) -> CheckResult 
 
     A strictly serial order is tried first, because it is the cheapest to find and proves every level.
     """
-    graph, committed = graph_of(inference, inference.edges), inference.committed
+    graph = graph_of(inference, inference.edges)
+    committed = inference.committed
     found = serial_order(graph, DEPENDENCIES, committed)
     if found is not None:
         total = len(found.transactions)

@@ -53,7 +53,8 @@ class Choices(Generic[Reason]):
 
     def copy(self) -> Choices[Reason]:
         copied = Choices[Reason](concise=self._concise)
-        copied._excluded, copied._certain = list(self._excluded), dict(self._certain)
+        copied._excluded = list(self._excluded)
+        copied._certain = dict(self._certain)
         return copied
 
     def exclude(self, pairs: Collection[Pair], reason: Reason) -> None:
@@ -91,13 +92,14 @@ class Choices(Generic[Reason]):
 
     def _fewest(self, numbers: list[int]) -> list[Reason]:
         """Minimize an unsatisfiable set of clauses, and return their reasons."""
-        for number in numbers if self._concise and len(numbers) <= MAX_PRUNED_COMBINATIONS else ():
-            without = Choices[Reason](concise=False)
-            without._excluded = [self._excluded[each] for each in numbers if each != number]
-            try:
-                without.decide()
-            except NoOrderError:
-                numbers = [each for each in numbers if each != number]
+        if self._concise and len(numbers) <= MAX_PRUNED_COMBINATIONS:
+            for number in numbers:
+                without = Choices[Reason](concise=False)
+                without._excluded = [self._excluded[each] for each in numbers if each != number]
+                try:
+                    without.decide()
+                except NoOrderError:
+                    numbers = [each for each in numbers if each != number]
         return [self._excluded[number][1] for number in numbers]
 
     def _left(self) -> Iterator[Collection[Pair]]:

@@ -74,7 +74,8 @@ def _commit(places: Column, committed: Column, states: int) -> int:
 
     Each transaction has `states` nodes, and commits at the last of them. Junctions are dropped.
     """
-    begin, done = len(places), zeros(len(committed))
+    begin = len(places)
+    done = zeros(len(committed))
     for at in range(len(places) - 1, -1, -1):
         transaction = places[at] // states
         if transaction < len(committed) and committed[transaction] and done[transaction] == 0:
@@ -90,7 +91,9 @@ def _take_late_snapshots(graph: Graph, transactions: Column, snapshots: Column) 
 
     An earlier snapshot could miss a conflicting writer to which the graph has no edge.
     """
-    first, target, label = graph.first, graph.target, graph.label
+    first = graph.first
+    target = graph.target
+    label = graph.label
     place = filled(len(graph.invoke), FOREVER)
     for number in range(len(transactions)):
         place[transactions[number]] = number
@@ -109,7 +112,8 @@ def _places(graph: Graph, found: ComponentOrder, *, in_time: bool) -> Column | N
     if not found.acyclic:
         return None
     nodes = len(graph.invoke)
-    places, serial = zeros(nodes), zeros(nodes)
+    places = zeros(nodes)
+    serial = zeros(nodes)
     possible = _sort(graph, found, places, serial)
     if in_time:
         return serial if possible else None
@@ -122,9 +126,13 @@ def _sort(graph: Graph, found: ComponentOrder, places: Column, serial: Column) -
 
     Returns whether every point precedes its node's return, so that `serial` respects real time.
     """
-    component, latest, invoke, returned = found.component, found.latest, graph.invoke, graph.returned
+    component = found.component
+    latest = found.latest
+    invoke = graph.invoke
+    returned = graph.returned
     ends = zeros(largest(invoke, 0) + 3)
-    nodes, possible = len(component), True
+    nodes = len(component)
+    possible = True
     for node in range(nodes):
         point = invoke[latest[component[node]]]
         possible = possible and point <= returned[node]

@@ -118,8 +118,10 @@ def find_cycles(
         if suffix:
             wanted = late is not None and any(each.endswith(suffix) for each in forbidden)
             part = cyclic_part(in_sessions(), mask) if wanted else None
-        for anomaly, shape in shapes.items() if part else ():
-            if part and anomaly not in found and anomaly + suffix in forbidden:
+        if not part:
+            continue
+        for anomaly, shape in shapes.items():
+            if anomaly not in found and anomaly + suffix in forbidden:
                 edges = shortest_cycle(part, shape)
                 if edges:
                     found.add(anomaly)
@@ -152,7 +154,8 @@ def classify(edges: Sequence[Edge]) -> str:
 
 def shortest_cycle(part: Part, shape: Shape) -> tuple[Edge, ...]:
     """Return the shortest cycle of a shape, or nothing."""
-    graph, states = part.graph, len(shape.steps)
+    graph = part.graph
+    states = len(shape.steps)
     closing, starts, goals = (zeros(len(graph.target)) for _ in range(3))
     count = _edges_of_kind(graph, shape.begins, states, shape.accepts, closing, starts, goals)
     found = _search(unfold(graph, shape.steps), states, starts[:count], goals[:count]) if count else None
@@ -184,7 +187,8 @@ def _joined(path: Sequence[tuple[int, int, int]], nodes: Sequence[int]) -> tuple
     """Convert a path of (source, target, label) to edges between transactions, merging those at junctions."""
     edges: list[Edge] = []
     for source, target, label in path:
-        kind, action = int(label % KIND_COUNT), int(label // KIND_COUNT)
+        kind = int(label % KIND_COUNT)
+        action = int(label // KIND_COUNT)
         if kind == CONTINUED:
             edges[-1] = edges[-1]._replace(target=int(nodes[target]))
         else:
@@ -197,12 +201,16 @@ def _edges_of_kind(
     graph: Graph, kind: int, states: int, accepts: int, closing: Column, starts: Column, goals: Column
 ) -> int:
     """Collect the edges of a kind, each with the start and goal of the unfolded path that would close it."""
-    first, target, label, count = graph.first, graph.target, graph.label, 0
+    first = graph.first
+    target = graph.target
+    label = graph.label
+    count = 0
     for node in range(len(first) - 1):
         for edge in range(first[node], first[node + 1]):
             if label[edge] & 7 == kind:
                 closing[count] = edge
-                starts[count], goals[count] = target[edge] * states, node * states + accepts
+                starts[count] = target[edge] * states
+                goals[count] = node * states + accepts
                 count += 1
     return count
 
@@ -212,9 +220,11 @@ def _search(
 ) -> tuple[int, list[tuple[int, int, int]]] | None:
     """Return the index of the start with the shortest path to its goal, and that path in the folded graph."""
     nodes = len(graph.invoke)
-    shortest, limit = 0, 1
+    shortest = 0
+    limit = 1
     while shortest < nodes:  # iterative deepening: an unbounded search from each start is quadratic
-        edges, sources = zeros(nodes), zeros(nodes)
+        edges = zeros(nodes)
+        sources = zeros(nodes)
         number, length, more = _shortest_path(graph, states, starts, goals, shortest, limit, edges, sources)
         if length:
             steps = zip(plain(sources[:length]), plain(edges[:length]), strict=True)
@@ -246,16 +256,29 @@ def _shortest_path(
     the path in reverse. A search for a real-time cycle skips nodes invoked after the start, which lie on no
     shortest one. Edges out of junctions have length 0, so they are followed first within each level.
     """
-    first, target, label, invoke = graph.first, graph.target, graph.label, graph.invoke
-    seen, queue, by, came = zeros(len(invoke)), zeros(len(invoke)), zeros(len(invoke)), zeros(len(invoke))
-    found, length, more = -1, 0, False
+    first = graph.first
+    target = graph.target
+    label = graph.label
+    invoke = graph.invoke
+    seen = zeros(len(invoke))
+    queue = zeros(len(invoke))
+    by = zeros(len(invoke))
+    came = zeros(len(invoke))
+    found = -1
+    length = 0
+    more = False
     for number in range(len(starts)):
-        start, goal = starts[number], goals[number]
+        start = starts[number]
+        goal = goals[number]
         closed = start - start % states  # a cycle does not revisit its first transaction in any state
         for state in range(states):
             seen[closed + state] = number + 1
-        queue[0], came[start] = start, -1
-        begin, end, depth, reached = 0, 1, 0, -1
+        queue[0] = start
+        came[start] = -1
+        begin = 0
+        end = 1
+        depth = 0
+        reached = -1
         while begin < end:
             place = begin
             while place < end:
@@ -267,7 +290,9 @@ def _shortest_path(
                 for edge in range(first[node], first[node + 1]):
                     after = target[edge]
                     if label[edge] & 7 == CONTINUED and seen[after] != number + 1:
-                        seen[after], by[after], came[after] = number + 1, edge, node
+                        seen[after] = number + 1
+                        by[after] = edge
+                        came[after] = node
                         queue[end] = after
                         end += 1
             if reached >= 0 or depth == limit:
@@ -283,15 +308,20 @@ def _shortest_path(
                     if goal < 0 and invoke[after - after % states] > invoke[start]:
                         continue
                     if label[edge] & 7 != CONTINUED and seen[after] != number + 1:
-                        seen[after], by[after], came[after] = number + 1, edge, node
+                        seen[after] = number + 1
+                        by[after] = edge
+                        came[after] = node
                         queue[last] = after
                         last += 1
             begin, end, depth = end, last, depth + 1
         if reached < 0:
             continue
-        found, length, node = number, 0, reached
+        found = number
+        length = 0
+        node = reached
         while came[node] >= 0:
-            edges[length], sources[length] = by[node], came[node]
+            edges[length] = by[node]
+            sources[length] = came[node]
             length += 1
             node = came[node]
         # Earlier rounds found nothing shorter, so no other start can do better.

@@ -101,7 +101,8 @@ def collect_edges(room: int, find: Callable[[Edges], int]) -> Edges:
 def add_edge(edges: Edges, count: int, source: int, target: int, kind: int, action: int) -> int:
     """Store an edge behind `count` others if there is room, and return the new count."""
     if count < len(edges.source):
-        edges.source[count], edges.target[count] = source, target
+        edges.source[count] = source
+        edges.target[count] = target
         edges.label[count] = action * KIND_COUNT + kind
     return count + 1
 
@@ -127,7 +128,9 @@ def build(edges: Edges, invoke: Column, returned: Column) -> Graph:
 
 @kernel
 def _sort_into_rows(edges: Edges, graph: Graph) -> None:
-    first, source, count = graph.first, edges.source, edges.total
+    first = graph.first
+    source = edges.source
+    count = edges.total
     for edge in range(count):
         first[source[edge]] += 1
     total = 0
@@ -137,13 +140,15 @@ def _sort_into_rows(edges: Edges, graph: Graph) -> None:
     for edge in range(count - 1, -1, -1):  # `first` is where a row ends, until its first edge is placed
         place = first[source[edge]] - 1
         first[source[edge]] = place
-        graph.target[place], graph.label[place] = edges.target[edge], edges.label[edge]
+        graph.target[place] = edges.target[edge]
+        graph.label[place] = edges.label[edge]
 
 
 def order(graph: Graph, mask: int) -> ComponentOrder:
     """Compute the components of the subgraph whose edge kinds are in a mask."""
     nodes = len(graph.invoke)
-    component, size = zeros(nodes), zeros(nodes)
+    component = zeros(nodes)
+    size = zeros(nodes)
     found = ComponentOrder(component, size, filled(nodes, -1), _components(graph, mask, component, size))
     _points(graph, mask, found)
     return found
@@ -156,14 +161,23 @@ def _components(graph: Graph, mask: int, component: Column, size: Column) -> int
     `reached` is 0 for an unvisited node, then its lowlink, and -1 once its component is known. Until then
     `component` holds the node's visit number.
     """
-    first, target, label, nodes = graph.first, graph.target, graph.label, len(component)
-    reached, stack, path, edge_of = zeros(nodes), zeros(nodes), zeros(nodes), zeros(nodes)
+    first = graph.first
+    target = graph.target
+    label = graph.label
+    nodes = len(component)
+    reached = zeros(nodes)
+    stack = zeros(nodes)
+    path = zeros(nodes)
+    edge_of = zeros(nodes)
     found = 0
     for root in range(len(component)):
         if reached[root] != 0:
             continue
-        visits, waiting, depth = 1, 0, 1
-        path[0], edge_of[root] = root, first[root]
+        visits = 1
+        waiting = 0
+        depth = 1
+        path[0] = root
+        edge_of[root] = first[root]
         component[root] = reached[root] = 1
         while depth > 0:
             node = path[depth - 1]
@@ -205,9 +219,17 @@ def _components(graph: Graph, mask: int, component: Column, size: Column) -> int
 @kernel
 def _points(graph: Graph, mask: int, found: ComponentOrder) -> None:
     """Compute `latest` for each component, in topological order."""
-    first, target, label, invoke = graph.first, graph.target, graph.label, graph.invoke
-    component, size, latest, count = found.component, found.size, found.latest, found.total
-    ends, nodes, total = zeros(count), zeros(len(component)), 0
+    first = graph.first
+    target = graph.target
+    label = graph.label
+    invoke = graph.invoke
+    component = found.component
+    size = found.size
+    latest = found.latest
+    count = found.total
+    ends = zeros(count)
+    nodes = zeros(len(component))
+    total = 0
     for number in range(count):
         total += size[number]
         ends[number] = total
@@ -215,7 +237,9 @@ def _points(graph: Graph, mask: int, found: ComponentOrder) -> None:
         ends[component[node]] -= 1
         nodes[ends[component[node]]] = node
     for number in range(count - 1, -1, -1):
-        begin, end, last = ends[number], ends[number] + size[number], latest[number]
+        begin = ends[number]
+        end = ends[number] + size[number]
+        last = latest[number]
         for place in range(begin, end):
             if last < 0 or invoke[nodes[place]] > invoke[last]:
                 last = nodes[place]
@@ -260,7 +284,8 @@ def _unfold(graph: Graph, table: Column, states: int, unfolded: Graph) -> int:
                 label = graph.label[edge]
                 after = table[state * KIND_COUNT + (label & 7)]
                 if after >= 0 and count < len(unfolded.target):
-                    unfolded.target[count], unfolded.label[count] = graph.target[edge] * states + after, label
+                    unfolded.target[count] = graph.target[edge] * states + after
+                    unfolded.label[count] = label
                 count += after >= 0
             unfolded.returned[node * states + state] = graph.returned[node]
             unfolded.first[node * states + state + 1] = count

@@ -95,7 +95,8 @@ def order_nodes(
 def _proof(graph: OrderedGraph, forced: Mapping[Edge, _Reason], cycle: _Reason) -> set[int]:
     """Return the nodes of a cycle, and of the paths that forced its edges."""
     nodes: set[int] = set()
-    reasons, seen = [cycle], {cycle}
+    reasons = [cycle]
+    seen = {cycle}
     for turn, ends in reasons:
         path = graph.path(*ends, without={edge for edge, reason in forced.items() if reason.turn >= turn})
         nodes.update(path)
@@ -109,7 +110,8 @@ def _forced_edges(
     graph: OrderedGraph, groups: Sequence[Sequence[OrderedSpan]]
 ) -> Iterator[tuple[Edge, Edge]]:
     """Yield the edges that put one span before another, and the ends of a path that excludes the opposite."""
-    place, descendants = graph.place, graph.descendants_within(NEARBY_NODES)
+    place = graph.place
+    descendants = graph.descendants_within(NEARBY_NODES)
 
     def reaches(source: int, target: int) -> int:
         distance = place[target] - place[source]
@@ -134,14 +136,17 @@ class _Separation:
     def __init__(
         self, graph: OrderedGraph, groups: Sequence[Sequence[OrderedSpan]], priority: Sequence[float]
     ) -> None:
-        self._graph, self._groups, self._priority = graph, groups, priority
+        self._graph = graph
+        self._groups = groups
+        self._priority = priority
         self._numbers = count()
         self._choices: dict[int, _Choice] = {}
         self._resting_on: dict[int, list[int]] = defaultdict(list)
         self._impossible: set[tuple[OrderedSpan, OrderedSpan]] = set()
 
     def run(self, most_steps: int) -> None:
-        graph, place = self._graph, self._graph.place
+        graph = self._graph
+        place = self._graph.place
         groups_of = defaultdict(set)
         for number, group in enumerate(self._groups):
             for node in {node for span in group for node in span.begins + span.ends}:

@@ -110,7 +110,8 @@ def _violation(
 
 def _edge(edge: Edge, inference: Inference) -> dict[str, Any]:
     invoke, history = inference.transactions.invoke, inference.transactions.history
-    source, target = int(invoke[edge.source]), int(invoke[edge.target])
+    source = int(invoke[edge.source])
+    target = int(invoke[edge.target])
     if edge.kind == REALTIME:
         text = f"transaction {source} had returned when transaction {target} was invoked"
     elif edge.kind == PROCESS:
@@ -125,7 +126,8 @@ def _edge(edge: Edge, inference: Inference) -> dict[str, Any]:
 def _seen(edge: Edge, inference: Inference) -> dict[str, str]:
     """Explain a `SEEN` edge: a transaction read one version of a key, and saw the writer of another."""
     transactions = inference.transactions
-    reader, invoke = transactions.owner[edge.action], transactions.invoke
+    reader = transactions.owner[edge.action]
+    invoke = transactions.invoke
     initial = edge.source == reader
     writer = edge.target if initial else edge.source
     _, name = transactions.keys[transactions.key[edge.action]]

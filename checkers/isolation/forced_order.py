@@ -48,7 +48,8 @@ def contradiction(inference: Inference, known: Edges) -> list[Excluded]:
         pause()
         undecided = []
         for one, other in pairs:
-            forward, backward = graph.closing_edge(one, other), graph.closing_edge(other, one)
+            forward = graph.closing_edge(one, other)
+            backward = graph.closing_edge(other, one)
             if forward and backward:
                 return graph.proof([(one, other), (other, one)])
             if forward or backward:
@@ -65,8 +66,11 @@ class _Graph:
     """The edges without rw that hold in every version order, each with the round that found it."""
 
     def __init__(self, inference: Inference, known: Edges) -> None:
-        history, committed = inference.transactions, plain(inference.committed)
-        self._owner, self._key, kind = plain(history.owner), plain(history.key), plain(history.kind)
+        history = inference.transactions
+        committed = plain(inference.committed)
+        self._owner = plain(history.owner)
+        self._key = plain(history.key)
+        kind = plain(history.kind)
         self.writes: dict[int, dict[int, int]] = {}
         """By register and committed transaction: its last write."""
         self._reads: dict[tuple[int, int], list[int]] = {}
@@ -125,7 +129,8 @@ class _Graph:
         """Return the cycles that exclude these orders, and those behind each forced edge that they use."""
         for pair in pairs:
             self._exclude(pair)
-        needed, found = list(pairs), []
+        needed = list(pairs)
+        found = []
         for pair in needed:
             closing, in_round = self._closing[pair]
             edges = (closing, *self._path(closing.target, closing.source, in_round))

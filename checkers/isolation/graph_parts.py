@@ -59,7 +59,9 @@ def _choose_cyclic(component: Column, size: Column, chosen: Column) -> None:
 
 @kernel
 def _number_chosen(graph: Graph, mask: int, chosen: Column, group: Column, number: Column) -> tuple[int, int]:
-    first, target, label = graph.first, graph.target, graph.label
+    first = graph.first
+    target = graph.target
+    label = graph.label
     nodes = edges = 0
     for node in range(len(chosen)):
         if not chosen[node]:
@@ -77,18 +79,22 @@ def _number_chosen(graph: Graph, mask: int, chosen: Column, group: Column, numbe
 def _copy_chosen(
     graph: Graph, mask: int, group: Column, number: Column, copied: Graph, members: Column
 ) -> None:
-    first, target, label = graph.first, graph.target, graph.label
+    first = graph.first
+    target = graph.target
+    label = graph.label
     count = 0
     for node in range(len(group)):
         copy = number[node]
         if copy < 0:
             continue
         members[copy] = node
-        copied.invoke[copy], copied.returned[copy] = graph.invoke[node], graph.returned[node]
+        copied.invoke[copy] = graph.invoke[node]
+        copied.returned[copy] = graph.returned[node]
         for edge in range(first[node], first[node + 1]):
             after = target[edge]
             if mask >> (label[edge] & 7) & 1 and number[after] >= 0 and group[after] == group[node]:
-                copied.target[count], copied.label[count] = number[after], label[edge]
+                copied.target[count] = number[after]
+                copied.label[count] = label[edge]
                 count += 1
         copied.first[copy + 1] = count
 
@@ -120,7 +126,10 @@ def _choose_running(graph: Graph, mask: int, returns: Column, chosen: Column) ->
 
     That edge may pass a junction. Junctions have the highest numbers, so they are visited first.
     """
-    first, target, label, invoke = graph.first, graph.target, graph.label, graph.invoke
+    first = graph.first
+    target = graph.target
+    label = graph.label
+    invoke = graph.invoke
     for position in range(1, len(returns)):
         returns[position] += returns[position - 1]
     for node in range(len(chosen)):

@@ -121,10 +121,8 @@ def graph_of(inference: Inference, *edges: Edges) -> Graph:
     """Build the graph of some edge lists. Junctions are invoked before everything, and never return."""
     invoke, returned = inference.transactions.invoke, inference.transactions.returned
     junctions = inference.nodes - len(invoke)
-    begins, ends = (
-        joined([invoke, filled(junctions, BEFORE_ALL)]),
-        joined([returned, filled(junctions, FOREVER)]),
-    )
+    begins = joined([invoke, filled(junctions, BEFORE_ALL)])
+    ends = joined([returned, filled(junctions, FOREVER)])
     return build(together(*edges), begins, ends)
 
 

@@ -96,7 +96,8 @@ class ListAppends:
         """Guess an order of the unread appends, if some list has them from several transactions."""
         if self.nodes == len(self.transactions):
             return self
-        history, version = self.transactions, self.writers.versions.version
+        history = self.transactions
+        version = self.writers.versions.version
         order = likely_order(graph_of(self, self.known))
         unread = zeros(len(history.key))
         count = _find_unread(history.columns, len(history.keys), order, version, self.committed, unread)
@@ -123,7 +124,8 @@ class ListAppends:
             SolverMissingError: finding one needs the SAT solver.
         """
         del level
-        certain, choices = [], self.choices.copy()
+        certain = []
+        choices = self.choices.copy()
         for cycle in cycles:
             violation = violation_of_cycle(cycle, self)
             pairs = {
@@ -179,7 +181,8 @@ class ListAppends:
 
     def _flaw(self, anomaly: str, times: int, action: int, other: int) -> Flaw:
         """Describe an anomaly. `other` is a second action, or for a bad element its index in the read."""
-        owner, did = self.transactions.owner, self.did(action)
+        owner = self.transactions.owner
+        did = self.did(action)
         if anomaly in ("duplicate-elements", "garbage-read"):
             element = show(self.transactions.value(action)[other])
             text = f"{did}, {'which holds' if anomaly[0] == 'd' else 'and no transaction appended'} {element}"
@@ -215,7 +218,8 @@ class ListAppends:
     def _seen_append(self, edge: Edge) -> str:
         """Describe a read of the source's append. The reader's own elements may follow that."""
         history = self.recorded or self.transactions
-        read, writer = self.did(edge.action), history.name(edge.source)
+        read = self.did(edge.action)
+        writer = history.name(edge.source)
         appended = [history.value(each)[0] for each in self._appends(edge.source, edge.action)]
         found = history.value(edge.action)
         seen = [element for element in found if element in appended]
@@ -233,7 +237,8 @@ class ListAppends:
 
     def _next_append(self, transaction: int, action: int) -> int:
         """Return a transaction's first append after the version that an action read or wrote."""
-        version, appends = self.writers.versions.version, self._appends(transaction, action)
+        version = self.writers.versions.version
+        appends = self._appends(transaction, action)
         is_unread = version[action] == 0 and self.transactions.kind[action] != READ
         later = [each for each in appends if version[each] > version[action] and not is_unread]
         unread = [each for each in appends if version[each] == 0]
@@ -266,7 +271,10 @@ def _find_unread(
 
     `latest` holds, by list, the last transaction that made an unread append.
     """
-    first, kind, key, latest = history.first, history.kind, history.key, filled(lists, -1)
+    first = history.first
+    kind = history.kind
+    key = history.key
+    latest = filled(lists, -1)
     count = 0
     for transaction in order:
         if transaction >= len(committed) or not committed[transaction]:

@@ -95,18 +95,30 @@ def _look_at_each(
     read before any append. A read that ends with an own element gives no edge, so its version becomes -1.
     Returns the number of (transaction, list) pairs with unread appends.
     """
-    first, kind, key, owner = history.first, history.kind, history.key, history.owner
-    begin, append, version, rank = versions.begin, versions.append, versions.version, unread.rank
-    by, own, read = filled(len(rank), -1), filled(len(rank), -1), filled(len(rank), -1)
+    first = history.first
+    kind = history.kind
+    key = history.key
+    owner = history.owner
+    begin = versions.begin
+    append = versions.append
+    version = versions.version
+    rank = unread.rank
+    by = filled(len(rank), -1)
+    own = filled(len(rank), -1)
+    read = filled(len(rank), -1)
     pairs = 0
     for transaction in range(len(first) - 1):
         if not committed[transaction]:
             continue
         for action in range(first[transaction], first[transaction + 1]):
-            each, found = key[action], version[action]
+            each = key[action]
+            found = version[action]
             if by[each] != transaction:
-                by[each], own[each], read[each] = transaction, -1, -1
-            mine, before = own[each], read[each]
+                by[each] = transaction
+                own[each] = -1
+                read[each] = -1
+            mine = own[each]
+            before = read[each]
             latest = begin[each + 1] - begin[each] - 1
             if kind[action] == READ:
                 if found < 0:
@@ -138,14 +150,17 @@ def _look_at_each(
                 if found == 0 and (mine < 0 or version[mine] > 0):
                     pairs += 1
                     unread.writers[each] += 1
-                    reason, writer = 0, append[begin[each] + latest]
+                    reason = 0
+                    writer = append[begin[each] + latest]
                     if writer >= 0 and owner[writer] == transaction:
                         reason = 2
                     elif before >= 0 and version[before] == latest:
                         reason = 1
                     if reason > rank[each]:
-                        rank[each], unread.first[each] = reason, action
-                        unread.basis[each], unread.rival[each] = before, -1
+                        rank[each] = reason
+                        unread.first[each] = action
+                        unread.basis[each] = before
+                        unread.rival[each] = -1
                     elif reason == rank[each] == 1 and unread.rival[each] < 0:
                         unread.rival[each] = action
                         count_flaw(flaws, LOST, action, unread.first[each])
@@ -162,8 +177,12 @@ def _order_versions(
     edges: Edges,
 ) -> int:
     """Record in `follows` which node wrote the version after each slot, and add and count the ww edges."""
-    owner, begin, append, writers = history.owner, versions.begin, versions.append, unread.writers
-    nodes, count = len(committed), 0
+    owner = history.owner
+    begin = versions.begin
+    append = versions.append
+    writers = unread.writers
+    nodes = len(committed)
+    count = 0
     for each in range(len(writers)):
         following = -1
         if writers[each] == 1:
@@ -208,8 +227,14 @@ def _follow_reads(
     `by` holds, by list, the last transaction that made an unread append. It gets no rw edge into the
     junction, which would lead back to itself.
     """
-    first, kind, key, owner = history.first, history.kind, history.key, history.owner
-    begin, append, version, rank = versions.begin, versions.append, versions.version, unread.rank
+    first = history.first
+    kind = history.kind
+    key = history.key
+    owner = history.owner
+    begin = versions.begin
+    append = versions.append
+    version = versions.version
+    rank = unread.rank
     by = filled(len(rank), -1)
     for transaction in range(len(first) - 1):
         if not committed[transaction]:
@@ -231,11 +256,13 @@ def _follow_reads(
                 if unread.rival[each] < 0:
                     count = add_edge(edges, count, earlier, transaction, UPDATE, unread.first[each])
         for action in range(first[transaction], first[transaction + 1]):
-            each, found = key[action], version[action]
+            each = key[action]
+            found = version[action]
             if kind[action] != READ or found < 0:
                 continue
             slot = begin[each] + found
-            made, following = append[slot], follows[slot]
+            made = append[slot]
+            following = follows[slot]
             if made >= 0 and committed[owner[made]]:
                 count = add_edge(edges, count, owner[made], transaction, WR, action)
                 # The writer of the last version may have unread appends after it.

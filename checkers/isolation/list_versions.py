@@ -70,12 +70,17 @@ class Writers(NamedTuple):
 
 
 def find_versions(history: Transactions) -> Writers:
-    columns, lists, writes = history.columns, len(history.keys), tables_of_writes(history)
-    longest, begin, twice = filled(lists, -1), zeros(lists + 1), filled(2, -1)
+    columns = history.columns
+    lists = len(history.keys)
+    writes = tables_of_writes(history)
+    longest = filled(lists, -1)
+    begin = zeros(lists + 1)
+    twice = filled(2, -1)
     _number_versions(columns, longest, begin)
     _store_appends(columns, writes, twice)
     versions = Versions(longest, begin, filled(begin[lists], -1), zeros(len(history.key)))
-    committed, found = zeros(len(history)), DirectAnomalies(*(zeros(len(FLAWS)) for _ in range(3)))
+    committed = zeros(len(history))
+    found = DirectAnomalies(*(zeros(len(FLAWS)) for _ in range(3)))
     _find_writers(columns, writes, versions, committed, found)
     _compare_reads(columns, writes, versions, found)
     return Writers(versions, committed, found, None if twice[0] < 0 else (twice[0], twice[1]))
@@ -85,7 +90,8 @@ def find_versions(history: Transactions) -> Writers:
 def count_flaw(found: DirectAnomalies, flaw: int, action: int, other: int) -> None:
     """Count an anomaly, and keep its first occurrence."""
     if found.times[flaw] == 0:
-        found.action[flaw], found.other[flaw] = action, other
+        found.action[flaw] = action
+        found.other[flaw] = other
     found.times[flaw] += 1
 
 
@@ -115,7 +121,8 @@ def _store_appends(history: ActionColumns, writes: Writes, twice: Column) -> Non
         if same < 0 or status[owner[same]] == FAIL:
             writes.slots[slot] = action + 1
         elif status[owner[action]] != FAIL and twice[0] < 0:
-            twice[0], twice[1] = same, action
+            twice[0] = same
+            twice[1] = action
 
 
 @kernel
@@ -123,11 +130,13 @@ def _find_writers(
     history: ActionColumns, writes: Writes, versions: Versions, committed: Column, found: DirectAnomalies
 ) -> None:
     """Look up the writer of each element of each longest read, and mark it as committed."""
-    status, version = history.status, versions.version
+    status = history.status
+    version = versions.version
     for transaction in range(len(committed)):
         committed[transaction] = status[transaction] == OK
     for key in range(len(versions.longest)):
-        read, aborted = versions.longest[key], -1
+        read = versions.longest[key]
+        aborted = -1
         for place in range(history.length[read] if read >= 0 else 0):
             slot = slot_of(history, writes, key, history.elements[history.start[read] + place])
             append = writes.slots[slot] - 1
@@ -152,7 +161,9 @@ def _compare_reads(
     history: ActionColumns, writes: Writes, versions: Versions, found: DirectAnomalies
 ) -> None:
     """Check that each read is a prefix of its list's longest read, and record its version."""
-    key, start, elements = history.key, history.start, history.elements
+    key = history.key
+    start = history.start
+    elements = history.elements
     for action in range(len(key)):
         if history.kind[action] != READ:
             continue

@@ -44,10 +44,8 @@ class OrderedGraph:
                 if not waiting[target]:
                     heappush(ready, (priority[target], target))
         if len(order) < len(waiting):
-            node, seen = (
-                min((each for each, count in enumerate(waiting) if count), key=self.place.__getitem__),
-                set(),
-            )
+            node = min((each for each, count in enumerate(waiting) if count), key=self.place.__getitem__)
+            seen = set()
             while node not in seen:
                 seen.add(node)
                 node = next(each for each in self._before[node] if waiting[each])
@@ -79,10 +77,12 @@ class OrderedGraph:
 
     def descendants_within(self, places: int) -> list[int]:
         """Return a bit mask for each node: bit i says that it reaches the node i places later."""
-        place, nearby = self.place, (1 << places) - 1
+        place = self.place
+        nearby = (1 << places) - 1
         masks = [0] * len(place)
         for node in sorted(range(len(place)), key=place.__getitem__, reverse=True):
-            mask, own = 1, place[node]
+            mask = 1
+            own = place[node]
             for target in self._after[node]:
                 if place[target] - own < places:
                     mask |= masks[target] << place[target] - own
@@ -122,7 +122,9 @@ class OrderedGraph:
 
         Edges that rest on decisions are followed last, so that a conflict blames few of them.
         """
-        place, last, added = self.place, self.place[goal], self._added
+        place = self.place
+        last = self.place[goal]
+        added = self._added
         reached: dict[int, int] = {}
         queue = deque([(start, -1)])
         while queue and goal not in reached:
@@ -137,7 +139,8 @@ class OrderedGraph:
         return reached
 
     def _ancestors(self, start: int, first: int) -> set[int]:
-        found, stack = {start}, [start]
+        found = {start}
+        stack = [start]
         while stack:
             for source in self._before[stack.pop()]:
                 if self.place[source] > first and source not in found:

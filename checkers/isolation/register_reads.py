@@ -55,14 +55,16 @@ class Traced(NamedTuple):
 
 def trace(transactions: Transactions, initial: Column) -> Traced:
     """Find the writer of each value that was read; `initial` holds the first value of each register."""
-    columns, writes, actions = transactions.columns, tables_of_writes(transactions), len(transactions.key)
+    columns = transactions.columns
+    writes = tables_of_writes(transactions)
+    actions = len(transactions.key)
     reads = reads_of(transactions, filled(actions, NOT_FOREIGN))
-    shown, writer, missed = filled(AMBIGUOUS + 1, -1), filled(actions, -1), filled(actions, -1)
-    traced, replaced, repeated = (
-        Traced(reads, shown, writer, missed, zeros(len(transactions))),
-        zeros(actions),
-        zeros(actions),
-    )
+    shown = filled(AMBIGUOUS + 1, -1)
+    writer = filled(actions, -1)
+    missed = filled(actions, -1)
+    traced = Traced(reads, shown, writer, missed, zeros(len(transactions)))
+    replaced = zeros(actions)
+    repeated = zeros(actions)
     _store_writes(columns, writes, replaced, repeated)
     _look_reads_up(columns, writes, replaced, repeated, initial, traced)
     return traced
@@ -76,7 +78,10 @@ def _store_writes(history: ActionColumns, writes: Writes, replaced: Column, repe
     stale. A write is `replaced` if its transaction writes the register again, and `repeated` if another
     transaction that did not fail writes the same value.
     """
-    key, owner, status, own = history.key, history.owner, history.status, filled(len(writes.begin), -1)
+    key = history.key
+    owner = history.owner
+    status = history.status
+    own = filled(len(writes.begin), -1)
     for action in range(len(key)):
         if history.kind[action] != WRITE:
             continue
@@ -103,11 +108,19 @@ def _look_reads_up(
     traced: Traced,
 ) -> None:
     """Find the write of each value that was read."""
-    first, kind, key, owner = history.first, history.kind, history.key, history.owner
-    status, start, elements = history.status, history.start, history.elements
-    source, committed, own = traced.reads.source, traced.committed, filled(len(initial), -1)
+    first = history.first
+    kind = history.kind
+    key = history.key
+    owner = history.owner
+    status = history.status
+    start = history.start
+    elements = history.elements
+    source = traced.reads.source
+    committed = traced.committed
+    own = filled(len(initial), -1)
     for action in range(len(key)):
-        transaction, register = owner[action], key[action]
+        transaction = owner[action]
+        register = key[action]
         if status[transaction] != OK:
             continue
         committed[transaction] = 1

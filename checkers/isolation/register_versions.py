@@ -63,9 +63,16 @@ def _find_chains(reads: Reads, writes: Column, writer: Column, committed: Column
     `read` and `own` hold the latest read and write of each register. Entries of earlier transactions are
     stale.
     """
-    first, key, source = reads.first, reads.key, reads.source
-    following, initial, begins, rivals = chains.following, chains.initial, chains.begins, chains.rivals
-    read, own, begun = filled(reads.keys, -1), filled(reads.keys, -1), 0
+    first = reads.first
+    key = reads.key
+    source = reads.source
+    following = chains.following
+    initial = chains.initial
+    begins = chains.begins
+    rivals = chains.rivals
+    read = filled(reads.keys, -1)
+    own = filled(reads.keys, -1)
+    begun = 0
     for transaction in range(len(first) - 1):
         if not committed[transaction]:
             continue
@@ -87,7 +94,8 @@ def _find_chains(reads: Reads, writes: Column, writer: Column, committed: Column
                 # own.
                 if rival >= 0:
                     begins[action] = 1
-                    rivals[0], rivals[1] = action, rival
+                    rivals[0] = action
+                    rivals[1] = rival
                 elif found < 0:
                     initial[each] = action
                 else:
@@ -142,9 +150,16 @@ def _measure(key: Column, following: Column, initial: Column, starts: Column, be
 
 @kernel
 def _arrange(reads: Reads, writer: Column, chains: Chains, starts: Column, versions: Versions) -> None:
-    key, source, following, initial = reads.key, reads.source, chains.following, chains.initial
-    begin, made, chain, version = versions.begin, versions.write, versions.chain, versions.version
-    keys, next_slot = reads.keys, zeros(reads.keys)
+    key = reads.key
+    source = reads.source
+    following = chains.following
+    initial = chains.initial
+    begin = versions.begin
+    made = versions.write
+    chain = versions.chain
+    version = versions.version
+    keys = reads.keys
+    next_slot = zeros(reads.keys)
     for each in range(keys):
         next_slot[each] = begin[each] + 1
     for place in range(keys + len(starts)):
@@ -153,7 +168,9 @@ def _arrange(reads: Reads, writer: Column, chains: Chains, starts: Column, versi
         while write >= 0:
             slot = next_slot[key[write]]
             next_slot[key[write]] += 1
-            made[slot], chain[slot], version[write] = write, begun, slot - begin[key[write]]
+            made[slot] = write
+            chain[slot] = begun
+            version[write] = slot - begin[key[write]]
             write = following[write]
     for action in range(len(key)):
         if source[action] == INITIAL:
@@ -172,7 +189,9 @@ def infer_edges(reads: Reads, owner: Column, versions: Versions) -> Edges:
 @kernel
 def _infer_edges(reads: Reads, owner: Column, versions: Versions, edges: Edges) -> int:
     key, source = reads.key, reads.source
-    begin, made, version = versions.begin, versions.write, versions.version
+    begin = versions.begin
+    made = versions.write
+    version = versions.version
     count = 0
     for each in range(len(begin) - 1):
         for slot in range(begin[each] + 1, begin[each + 1] - 1):

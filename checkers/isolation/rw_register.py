@@ -67,7 +67,8 @@ class RwRegisters:
         """The committed transactions in the guessed order."""
         history = self.transactions
         seen = self._with_stated(seen_by_reading(self.reads, earlier=False))
-        must, by_return = build(seen, history.invoke, history.returned), places_in_order(history.returned)
+        must = build(seen, history.invoke, history.returned)
+        by_return = places_in_order(history.returned)
         return guess(self.traced, history.kind, must, by_return)
 
     def _searched(self, level: str) -> RwRegisters | None:
@@ -78,11 +79,13 @@ class RwRegisters:
         """
         from .serial_search import search
 
-        guessed, is_strong = plain(self._guessed), levels.is_strong(level)
-        for timing in () if is_strong else ("everything", "writes"):
-            found = search(self, guessed, level, timing)
-            if isinstance(found, list) and not forbidden_cycles(settled := self._in_order(found), level):
-                return settled
+        guessed = plain(self._guessed)
+        is_strong = levels.is_strong(level)
+        if not is_strong:
+            for timing in ("everything", "writes"):
+                found = search(self, guessed, level, timing)
+                if isinstance(found, list) and not forbidden_cycles(settled := self._in_order(found), level):
+                    return settled
         found = search(self, guessed, level, "everything" if is_strong else "nothing")
         if isinstance(found, list):
             return self._in_order(found)
@@ -96,7 +99,8 @@ class RwRegisters:
 
     def _only(self, members: Collection[int]) -> RwRegisters:
         """Return the dependencies among some transactions. Any cycle of them is one of the whole history."""
-        first, source = self.reads.first, filled(len(self.reads.source), NOT_FOREIGN)
+        first = self.reads.first
+        source = filled(len(self.reads.source), NOT_FOREIGN)
         committed = zeros(len(self.committed))
         for member in members:
             committed[member] = 1
@@ -189,7 +193,8 @@ class RwRegisters:
         return found
 
     def _flaw(self, anomaly: str, action: int, other: int) -> Flaw:
-        owner, did = self.transactions.owner, self.did(action)
+        owner = self.transactions.owner
+        did = self.did(action)
         theirs = self.did(other) if other >= 0 else ""
         text = {
             "garbage-read": f"{did}, but no transaction wrote that value",
@@ -211,7 +216,8 @@ class RwRegisters:
 
     def _statement(self, stated: Stated) -> str:
         """Explain why one value is older than another."""
-        earlier, later = self.did(stated.earlier), self.did(stated.later)
+        earlier = self.did(stated.earlier)
+        later = self.did(stated.later)
         return f"{earlier}{stated.link} {later}"
 
     def reason(self, edge: Edge) -> str:
@@ -271,7 +277,9 @@ class RwRegisters:
             NoOrderError: there is no such order.
             SolverMissingError: finding one needs the SAT solver.
         """
-        certain, choices, in_time = [], self.choices.copy(), levels.is_strong(level)
+        certain = []
+        choices = self.choices.copy()
+        in_time = levels.is_strong(level)
         for cycle in cycles:
             whole = self._whole(cycle)._replace(anomaly=self._proved_anomaly(cycle))
             pairs = self._assumed(cycle)
@@ -304,7 +312,8 @@ class RwRegisters:
         name = cycle.anomaly.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS)
         if name not in ("G0", "G1c"):
             return cycle.anomaly
-        suffix, owner = cycle.anomaly.removeprefix(name), self.transactions.owner
+        suffix = cycle.anomaly.removeprefix(name)
+        owner = self.transactions.owner
         begin, made, chain, version = self.versions
         for edge in cycle.edges:
             if edge.kind == WW and not self._stated(edge):
@@ -317,7 +326,8 @@ class RwRegisters:
 
     def _in_time(self, pair: Pair) -> bool:
         """Return whether the first write of one chain had returned when that of another one was invoked."""
-        owner, history = self.transactions.owner, self.transactions
+        owner = self.transactions.owner
+        history = self.transactions
         return bool(history.returned[owner[pair[0]]] < history.invoke[owner[pair[1]]])
 
     def _order_text(self, pair: Pair) -> str:
@@ -351,7 +361,8 @@ class RwRegisters:
         """Return the wr edges of the reads that state an edge, also if `_only` has left their readers out."""
         if (stated := self._stated(edge)) is None:
             return []
-        writers, owner = {stated.earlier: stated.older, stated.later: stated.newer}, self.transactions.owner
+        writers = {stated.earlier: stated.older, stated.later: stated.newer}
+        owner = self.transactions.owner
         return [Edge(writers[read], int(owner[read]), WR, read) for read in self.reads_of_order(edge)]
 
     def _read_from(self, read: int) -> list[Edge]:
@@ -361,7 +372,8 @@ class RwRegisters:
 
     def _read_before(self, write: int) -> list[Edge]:
         """Return the wr edge of the read that a write is based on, if there is one."""
-        history, owner = self.transactions, self.transactions.owner[write]
+        history = self.transactions
+        owner = self.transactions.owner[write]
         reads = [
             action
             for action in range(history.first[owner], write)

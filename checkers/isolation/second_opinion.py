@@ -55,7 +55,9 @@ def _around(transactions: Transactions, positions: Collection[int]) -> History:
     Whether a value has one writer, and whether it was read, depends on its own object alone. So the verifier
     judges the witness here as it would in the whole history, which may be a thousand times as long.
     """
-    history, first, key = transactions.history, transactions.first, plain(transactions.key)
+    history = transactions.history
+    first = transactions.first
+    key = plain(transactions.key)
     members = [number for number, position in enumerate(history.invoke) if position in positions]
     objects = {key[action] for member in members for action in range(first[member], first[member + 1])}
     sharing = (transactions.owner[action] for action, number in enumerate(key) if number in objects)

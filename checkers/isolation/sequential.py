@@ -98,7 +98,9 @@ def _accesses(
 
     accesses = []
     for each in history:
-        register, compares, writes = history.key[each.index], NO_VALUE, NO_VALUE
+        register = history.key[each.index]
+        compares = NO_VALUE
+        writes = NO_VALUE
         is_refused = each.f == "cas" and each.status == "fail" and failed_cas == "observed"
         if each.status == "fail" and not is_refused:
             continue
@@ -137,12 +139,14 @@ def _search(accesses: list[Access], budget: Budget) -> tuple[list[int] | None, l
                 if (order is None and window == inf) or (order is not None and some is accesses):
                     return order, some
             budget.charge(share.spent)
-        searches, work = unfinished, 2 * work
+        searches = unfinished
+        work = 2 * work
 
 
 def _shrunk(refuted: list[Access], budget: Budget) -> list[Access]:
     """Leave out ever smaller slices while the rest has no interleaving either."""
-    work, size = budget.part(SHRINKING_STATES), len(refuted)
+    work = budget.part(SHRINKING_STATES)
+    size = len(refuted)
     while size > 1:
         size = (size + 1) // 2
         for end in range(len(refuted), 0, -size):

@@ -41,8 +41,11 @@ def _count_readers(traced: Traced, counted: Column, readers: Column, pending: Co
 
     A transaction counts once for each register, by the read that is marked in `counted`.
     """
-    first, key, source = traced.reads.first, traced.reads.key, traced.reads.source
-    committed, reader = traced.committed, filled(len(pending), -1)
+    first = traced.reads.first
+    key = traced.reads.key
+    source = traced.reads.source
+    committed = traced.committed
+    reader = filled(len(pending), -1)
     for transaction in range(len(first) - 1):
         for action in range(first[transaction], first[transaction + 1]):
             if source[action] < INITIAL or not committed[transaction] or reader[key[action]] == transaction:
@@ -64,13 +67,28 @@ def _run(traced: Traced, writes: Column, must: Graph, by_return: Column, serial:
     head in `waiting` and the links in `behind`. `needs` counts a transaction's unfinished predecessors, plus
     one until real time admits it. `ready` is a heap of the transactions that need nothing.
     """
-    first, key, source = traced.reads.first, traced.reads.key, traced.reads.source
-    written, written_key, committed = traced.reads.written, traced.reads.written_key, traced.committed
-    row, target, invoke, returned = must.first, must.target, must.invoke, must.returned
-    count, keys = len(by_return), traced.reads.keys
-    counted, readers, pending = zeros(len(key)), zeros(len(key)), zeros(keys)
-    reader, waiting, behind = filled(keys, -1), filled(keys, -1), filled(count, -1)
-    rank, needs, done, ready = zeros(count), filled(count, 1), zeros(count), zeros(count + 1)
+    first = traced.reads.first
+    key = traced.reads.key
+    source = traced.reads.source
+    written = traced.reads.written
+    written_key = traced.reads.written_key
+    committed = traced.committed
+    row = must.first
+    target = must.target
+    invoke = must.invoke
+    returned = must.returned
+    count = len(by_return)
+    keys = traced.reads.keys
+    counted = zeros(len(key))
+    readers = zeros(len(key))
+    pending = zeros(keys)
+    reader = filled(keys, -1)
+    waiting = filled(keys, -1)
+    behind = filled(count, -1)
+    rank = zeros(count)
+    needs = filled(count, 1)
+    done = zeros(count)
+    ready = zeros(count + 1)
     _count_readers(traced, counted, readers, pending)
     for edge in range(row[len(first) - 1]):
         needs[target[edge]] += 1
@@ -79,7 +97,9 @@ def _run(traced: Traced, writes: Column, must: Graph, by_return: Column, serial:
         rank[by_return[place]] = place
         done[by_return[place]] = 1 - committed[by_return[place]]
         left += committed[by_return[place]]
-    total, oldest, admitted = 0, 0, 0
+    total = 0
+    oldest = 0
+    admitted = 0
     while total < left:
         while done[by_return[oldest]]:
             oldest += 1

@@ -58,8 +58,10 @@ class _Problem:
     """The nodes, edges and spans. A transaction's number is the node of its commit."""
 
     def __init__(self, registers: RwRegisters, guessed: Sequence[int], level: str, timing: Timing) -> None:
-        self._registers, self._owner = registers, plain(registers.transactions.owner)
-        count, wanted = len(registers.transactions), levels.implied(level)
+        self._registers = registers
+        self._owner = plain(registers.transactions.owner)
+        count = len(registers.transactions)
+        wanted = levels.implied(level)
         self.priority: list[float] = [AT_ONCE] * count
         written = registers.reads.written
         for rank, transaction in enumerate(guessed):
@@ -85,7 +87,8 @@ class _Problem:
 
     def transactions_of(self, nodes: set[int]) -> set[int]:
         """Return the transactions of some nodes, with the writers of the chains that they read from."""
-        reads, writer = self._registers.reads, self._registers.traced.writer
+        reads = self._registers.reads
+        writer = self._registers.traced.writer
         count = len(self._registers.transactions)
         found = {node % count for node in nodes if node < count + self._snapshot}
         for transaction in list(found):
@@ -109,7 +112,8 @@ class _Problem:
         invoke, returned = self._registers.transactions.invoke, self._registers.transactions.returned
         events = [(invoke[each], False, each) for each in committed]
         events += [(returned[each], True, each) for each in committed if returned[each] != FOREVER]
-        instant, is_past = self._new_node(), False
+        instant = self._new_node()
+        is_past = False
         for _, returns, transaction in sorted(events):
             if returns and is_past:
                 earlier, instant = instant, self._new_node()
@@ -119,13 +123,16 @@ class _Problem:
 
     def _link_reads(self) -> dict[tuple[int, int], list[int]]:
         """Add the edges of reads. Return the readers of each chain's last version, by register and write."""
-        traced, chains, owner = self._registers.traced, self._registers.chains, self._owner
+        traced = self._registers.traced
+        chains = self._registers.chains
+        owner = self._owner
         last_readers = defaultdict(list)
         columns = zip(plain(traced.reads.source), plain(traced.reads.key), plain(traced.writer), strict=True)
         for action, (source, key, writer) in enumerate(columns):
             if source < INITIAL or not traced.committed[owner[action]]:
                 continue
-            reader, write = owner[action] + self._snapshot, -1 if source == INITIAL else writer
+            reader = owner[action] + self._snapshot
+            write = -1 if source == INITIAL else writer
             if source != INITIAL:
                 self.edges.append((source, reader))
             following = chains.initial[key] if source == INITIAL else chains.following[write]
@@ -137,7 +144,9 @@ class _Problem:
 
     def _chains(self, last_readers: dict[tuple[int, int], list[int]]) -> list[list[OrderedSpan]]:
         """Return the spans of each register's chains, and put the chain of its initial value before them."""
-        chains, owner, key = self._registers.chains, self._owner, self._registers.reads.key
+        chains = self._registers.chains
+        owner = self._owner
+        key = self._registers.reads.key
 
         def ends(register: int, write: int) -> tuple[int, ...]:
             while write >= 0 and chains.following[write] >= 0:

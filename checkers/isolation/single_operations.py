@@ -130,11 +130,14 @@ def as_if_unset(history: History, initial: Any, initials: Iterable[tuple[Any, An
     begun = [of_keys.get(freeze(key), initial) for key in history.keys]
     if all(value is None for value in begun):
         return history
-    values, results, functions = list(history.values), list(history.results), list(history.f)
+    values = list(history.values)
+    results = list(history.results)
+    functions = list(history.f)
     for index, operation in enumerate(history):
         start = begun[history.key[index]]
         if operation.f == "delete":
-            functions[index], values[index] = len(history.functions), start
+            functions[index] = len(history.functions)
+            values[index] = start
         elif operation.f == "cas":
             values[index] = [_swapped(each, start) for each in operation.value]
         elif operation.f in WRITES:
@@ -155,7 +158,8 @@ def _swapped(value: Any, start: Any) -> Any:
 
 
 def _session_guarantees(history: History) -> CheckResult:
-    promise, run = SessionGuarantees(), Run(members=(), operations=history, notes={})
+    promise = SessionGuarantees()
+    run = Run(members=(), operations=history, notes={})
     result = decide(promise, run)
     if result.valid is False:
         return replace(result, operations=len(history))
@@ -187,14 +191,16 @@ def as_transactions(history: History, model: str, level: str) -> tuple[History, 
         key = operation.key if type(operation.key) in (str, int) else json.dumps(operation.key)
         key = "register" if operation.key is None else key
         if operation.f in READS:
-            asked, returned = [["r", key, None]], [["r", key, operation.result]]
+            asked = [["r", key, None]]
+            returned = [["r", key, operation.result]]
         elif operation.f in WRITES:
             asked = returned = [["w", key, None if operation.f == "delete" else operation.value]]
         elif operation.f == "cas":
             old, new = operation.value
             sure = operation.status == "ok" and operation.applied
             vague += not sure and operation.status != "fail"
-            asked, returned = [["r", key, None], ["w", key, new]], [["r", key, old], ["w", key, new]]
+            asked = [["r", key, None], ["w", key, new]]
+            returned = [["r", key, old], ["w", key, new]]
             if not sure and operation.status == "ok":
                 asked = returned = []
         else:

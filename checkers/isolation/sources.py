@@ -66,7 +66,10 @@ def reads_of_lists(history: Transactions, begin: Column, append: Column) -> Read
 
 @kernel
 def _find_last_writers(history: ActionColumns, begin: Column, append: Column, source: Column) -> None:
-    kind, key, length, owner = history.kind, history.key, history.length, history.owner
+    kind = history.kind
+    key = history.key
+    length = history.length
+    owner = history.owner
     start, elements = history.start, history.elements
     for read in range(len(kind)):
         if kind[read] != READ or length[read] < 0:
@@ -105,7 +108,9 @@ class SessionChains(NamedTuple):
 
 def reads_of(history: Transactions, source: Column) -> Reads:
     """Return the reads with these sources, and the keys that each transaction wrote."""
-    written, found, keys = zeros(len(history.first)), zeros(len(history.key)), len(history.keys)
+    written = zeros(len(history.first))
+    found = zeros(len(history.key))
+    keys = len(history.keys)
     count = _bucket_keys(history.first, history.kind, history.key, keys, written, found)
     return Reads(history.first, history.key, source, written, found[:count], keys)
 
@@ -115,7 +120,10 @@ def _bucket_keys(
     first: Column, writes: Column, key: Column, keys: int, written: Column, found: Column
 ) -> int:
     """Sort the writes by key with a counting sort, then distribute the distinct keys to the transactions."""
-    transactions, at, writer, total = len(first) - 1, zeros(keys), zeros(len(key)), 0
+    transactions = len(first) - 1
+    at = zeros(keys)
+    writer = zeros(len(key))
+    total = 0
     for action in range(len(key)):
         at[key[action]] += writes[action]
     for number in range(keys):
@@ -159,7 +167,11 @@ def sessions(history: Transactions) -> SessionChains:
 def _cut(
     in_order: Column, process: Column, returned: Column, status: Column, found: SessionChains
 ) -> tuple[int, int]:
-    member, begin, chain, place, before = found.member, found.begin, found.chain, found.place, found.before
+    member = found.member
+    begin = found.begin
+    chain = found.chain
+    place = found.place
+    before = found.before
     members = chains = 0
     latest = completed = -1
     for transaction in in_order:

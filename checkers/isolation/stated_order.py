@@ -92,7 +92,8 @@ def _of_completed(transactions: Transactions, writer: Sequence[int]) -> list[int
 
 def _writes_after_reads(transactions: Transactions, writer: Sequence[int]) -> Iterator[tuple[int, int]]:
     """Yield each read with the next write of its transaction to the same register."""
-    kind, key = plain(transactions.kind), plain(transactions.key)
+    kind = plain(transactions.kind)
+    key = plain(transactions.key)
     for begin, end in pairwise(plain(transactions.first)):
         reads: dict[int, list[int]] = {}
         for action in range(begin, end):
@@ -104,7 +105,8 @@ def _writes_after_reads(transactions: Transactions, writer: Sequence[int]) -> It
 
 def _by_version(transactions: Transactions, writer: Sequence[int]) -> Iterator[tuple[int, int]]:
     """Yield actions whose versions follow each other. Equal versions say nothing: time stamps may tie."""
-    first, key = plain(transactions.first), plain(transactions.key)
+    first = plain(transactions.first)
+    key = plain(transactions.key)
     registers: dict[int, dict[float, dict[int, int]]] = {}
     for transaction, versions in transactions.history.versions.items():
         for action, version in enumerate(versions, first[transaction]):

@@ -118,7 +118,9 @@ def tables_of_writes(history: Transactions) -> Writes:
 @part
 def slot_of(history: ActionColumns, writes: Writes, key: int, element: int) -> int:
     """Return the slot of the write of an element to an object, or the free slot where it belongs."""
-    slots, base, mask = writes.slots, writes.begin[key], writes.begin[key + 1] - writes.begin[key] - 1
+    slots = writes.slots
+    base = writes.begin[key]
+    mask = writes.begin[key + 1] - writes.begin[key] - 1
     slot = element * 0x9E3779B1
     slot = (slot ^ (slot >> 15)) & mask
     # A table is at most half full, so linear probing comes to a free slot.

@@ -54,10 +54,14 @@ def _seen_by_reading(reads: Reads, rounds: int, edges: Edges) -> int:
     By key, `newest` is the next read, and `other` the next one after it with another source. With two rounds,
     all reads are collected before any source is examined. Entries of earlier transactions are stale.
     """
-    first, key, source = reads.first, reads.key, reads.source
+    first = reads.first
+    key = reads.key
+    source = reads.source
     written, written_key = reads.written, reads.written_key
-    seen, present = filled(len(first), -1), zeros(reads.keys)
-    newest, other = filled(reads.keys, -1), filled(reads.keys, -1)
+    seen = filled(len(first), -1)
+    present = zeros(reads.keys)
+    newest = filled(reads.keys, -1)
+    other = filled(reads.keys, -1)
     count = 0
     for reader in range(len(first) - 1):
         begin, end = first[reader], first[reader + 1]
@@ -124,7 +128,10 @@ def _find_causes(
     reads: Reads, sessions: SessionChains, in_order: Column, group: int, through: Column
 ) -> None:
     """Compute vector clocks: by transaction, how many members of each chain are among its causes."""
-    first, source, chain, before = reads.first, reads.source, sessions.chain, sessions.before
+    first = reads.first
+    source = reads.source
+    chain = sessions.chain
+    before = sessions.before
     for transaction in in_order:
         row = transaction * 8
         for each in range(8):
@@ -148,10 +155,18 @@ def _seen_by_cause(
     By transaction and chain, `newer` is how many members must have committed before it, and `shown` is the
     read that proves this.
     """
-    first, key, source = reads.first, reads.key, reads.source
+    first = reads.first
+    key = reads.key
+    source = reads.source
     written, written_key = reads.written, reads.written_key
-    member, begin, taken = sessions.member, sessions.begin, zeros(8)
-    through, newer, shown, latest, run = room.through, room.newer, room.shown, room.latest, room.run
+    member = sessions.member
+    begin = sessions.begin
+    taken = zeros(8)
+    through = room.through
+    newer = room.newer
+    shown = room.shown
+    latest = room.latest
+    run = room.run
     chains = min(8, len(begin) - 1 - group)
     for reading in range(len(begin) - 1):
         now = group * len(begin) + reading + 1
@@ -172,7 +187,8 @@ def _seen_by_cause(
                                 latest[wanted * 8 + other] = 0
                         latest[wanted * 8 + each] = taken[each]
             for read in range(first[reader], first[reader + 1]):
-                writer, wanted = source[read], key[read]
+                writer = source[read]
+                wanted = key[read]
                 if writer < INITIAL or run[wanted] != now:
                     continue
                 for each in range(chains):
@@ -182,7 +198,8 @@ def _seen_by_cause(
                             missed = member[begin[group + each] + last - 1]
                             count = add_edge(edges, count, reader, missed, SEEN, read)
                     elif last > through[writer * 8 + each] and last > newer[writer * 8 + each]:
-                        newer[writer * 8 + each], shown[writer * 8 + each] = last, read
+                        newer[writer * 8 + each] = last
+                        shown[writer * 8 + each] = read
     for entry in range(len(newer)):
         if newer[entry] > 0:
             missed = member[begin[group + entry % 8] + newer[entry] - 1]

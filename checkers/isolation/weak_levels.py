@@ -104,7 +104,8 @@ def _find_causal_cycle(inference: Inference) -> Cycle | None:
 
 def _with_visibility_paths(inference: Inference, cycle: Cycle, clients: SessionChains | None = None) -> Cycle:
     """Add to a cycle the wr and session edges that justify its ww and `SEEN` edges."""
-    source, owner = inference.reads.source, inference.transactions.owner
+    source = inference.reads.source
+    owner = inference.transactions.owner
     beside: list[Edge] = []
     for edge in cycle.edges:
         if edge.kind == WW:
@@ -151,7 +152,9 @@ def _visibility_path(
 @kernel
 def _sort(component: Column, in_order: Column) -> None:
     """List the transactions in topological order, without junctions."""
-    nodes, places, count = len(component), zeros(len(component)), 0
+    nodes = len(component)
+    places = zeros(len(component))
+    count = 0
     for node in range(nodes):
         places[nodes - 1 - component[node]] = node
     for place in range(nodes):

@@ -75,7 +75,8 @@ def is_confirmed(inference: Inference, level: str) -> bool:
 
 def _commit_order(inference: Inference, level: str) -> list[int]:
     """Sort the committed transactions by all dependencies but rw, and otherwise by their returns."""
-    edges, committed = inference.edges, plain(inference.committed)
+    edges = inference.edges
+    committed = plain(inference.committed)
     if level == UPDATE_ATOMIC:
         edges = together(edges, seen_by_reading(inference.reads, earlier=False))
     junctions = range(len(committed), inference.nodes)

@@ -198,7 +198,8 @@ def normalise(
     further += [picked(history.key, operations)] if named else []
     kind_of, firsts = number_rows(shapes, values, results, *further)
     shapes, values, results = (picked(column, firsts) for column in (shapes, values, results))
-    loose, is_large = nil_reads == "any", len(operations) >= COLUMNS_MIN_CALLS
+    loose = nil_reads == "any"
+    is_large = len(operations) >= COLUMNS_MIN_CALLS
     kept = (
         _Numbered(Fields(shapes, values, results), history.functions, numbering)
         if model.fast and not loose
@@ -216,7 +217,8 @@ def normalise(
             *([numbers[value] for value in way] for way in (few.reads, few.writes, few.differs)),
         )
         reads, writes, differs = ways if is_large else map(plain, ways)
-        observer, flat = patterns.spread(few.observer), patterns.spread(few.flat)
+        observer = patterns.spread(few.observer)
+        flat = patterns.spread(few.flat)
         kinds = Kinds(
             described,
             observer,
@@ -227,15 +229,18 @@ def normalise(
             list(map(numbering.values.__getitem__, accessed)),
             0,
         )
-        parts, observers = zeros(len(firsts)), picked(column(few.observer), patterns.of_kind)
+        parts = zeros(len(firsts))
+        observers = picked(column(few.observer), patterns.of_kind)
     else:
         table = described.table(range(len(firsts)), initial, budget)
-        kinds, places = table.build(), dict[Any, int]()
+        kinds = table.build()
+        places = dict[Any, int]()
         parts = column(places.setdefault(part, len(places)) for part in table.parts)
         observers = column(kinds.observer)
         if kept:
             listed = _Listed(kinds.calls)
-            listed.numbered, kinds = kept, kinds._replace(calls=listed)
+            listed.numbered = kept
+            kinds = kinds._replace(calls=listed)
     key = history.key if keyed else zeros(len(history))
     size = len(kind_of)
     rows = _Rows(kind_of, filled(size, 0), filled(size, 0), operations, zeros(size), zeros(size))
@@ -275,7 +280,8 @@ def _drop_fails(  # noqa: PLR0917 - a kernel takes positional arguments
             outcome = KNOWN
         else:
             continue
-        operations[count], shapes[count] = index, f[index] * SHAPES + outcome
+        operations[count] = index
+        shapes[count] = f[index] * SHAPES + outcome
         count += 1
     return count
 
@@ -302,7 +308,9 @@ class _Described(Sequence[Call]):
     def __getitem__(self, kind: int | slice) -> Call | list[Call]:
         if isinstance(kind, slice):
             return [self[number] for number in range(len(self))[kind]]
-        history, index, shape = self.history, self.operations[kind], self.shapes[kind]
+        history = self.history
+        index = self.operations[kind]
+        shape = self.shapes[kind]
         known = shape & KNOWN != 0
         call = Call(
             history.functions[shape // SHAPES],
@@ -336,7 +344,8 @@ def arguments_of(kinds: Kinds, chosen: Iterable[int]) -> dict[int, Any]:
     """Return the values with which some kinds were invoked, without building their calls."""
     described = kinds.calls
     if isinstance(described, _Described) and not described.loose:
-        values, operations = described.history.values, described.operations
+        values = described.history.values
+        operations = described.operations
         return {kind: values[operations[kind]] for kind in chosen}
     return {kind: described[kind].value for kind in chosen}
 
@@ -347,7 +356,8 @@ def numbered(calls: Calls, kinds: Kinds, watch: Watch) -> tuple[Fields, Column, 
     if isinstance(described, (_Described, _Listed)) and (kept := described.numbered):
         return kept.fields, column(calls.kinds), kept.functions, kept.numbering
     told = list(map(described.__getitem__, watch.over(calls.kinds, "looking up the calls")))
-    functions, numbering = dict[str, int](), Numbering(watch)
+    functions = dict[str, int]()
+    numbering = Numbering(watch)
     shapes = column(
         functions.setdefault(call.f, len(functions)) * SHAPES + KNOWN * call.known + APPLIED * call.applied
         for call in told
@@ -401,12 +411,16 @@ def _fill_rows(  # noqa: PLR0917 - a kernel takes positional arguments
     """Fill in the rows, dropping crashed observers; return the counts of remaining and completed calls."""
     count = completed = 0
     for row in range(len(rows.kinds)):
-        kind, index = rows.kinds[row], rows.indices[row]
+        kind = rows.kinds[row]
+        index = rows.indices[row]
         known = shapes[kind] & KNOWN != 0
         if known or not observer[kind]:
-            rows.kinds[count], rows.indices[count], rows.invokes[count] = kind, index, invoke[index]
+            rows.kinds[count] = kind
+            rows.indices[count] = index
+            rows.invokes[count] = invoke[index]
             rows.returns[count] = complete[index] if known else FOREVER
-            rows.keys[count], rows.parts[count] = key[index], parts[kind]
+            rows.keys[count] = key[index]
+            rows.parts[count] = parts[kind]
             count += 1
             completed += known
     return count, completed

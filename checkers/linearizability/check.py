@@ -183,8 +183,12 @@ class _KeyScheduler:
     def __init__(
         self, columns: Normalised, openings: Openings, model: Model, budget: Budget, method: str
     ) -> None:
-        self._keys, self._kinds, self._openings = columns.keys, columns.kinds, openings
-        self._model, self._budget, self._method = model, budget, method
+        self._keys = columns.keys
+        self._kinds = columns.kinds
+        self._openings = openings
+        self._model = model
+        self._budget = budget
+        self._method = method
         self._first_turn = FIRST_TURN_SECONDS
         if budget.timeout is not None:  # the first round takes at most half of the time
             self._first_turn = min(FIRST_TURN_SECONDS, budget.timeout / (2 * len(self._keys) + 1))
@@ -192,7 +196,8 @@ class _KeyScheduler:
     def decide_all(self) -> list[KeyOutcome]:
         """Return the outcome of each key. A budget that limits the witnesses ends at the first refutation."""
         self._budget.progress.keys = len(self._keys)
-        outcomes, is_invalid = [], False
+        outcomes = []
+        is_invalid = False
         for key in self._first_round():
             outcomes.append(key)
             is_invalid |= isinstance(key.outcome, Refutation)
@@ -359,7 +364,8 @@ def _witness(
     from .explain.second_opinion import GENERAL, is_confirmed, is_verified
     from .large_histories import short_witness
 
-    model, view = question.model, key.view
+    model = question.model
+    view = key.view
     # Only the first witness becomes the certificate and the headline, so the others get a tenth of the work.
     work = MAX_VISITED_CALLS if is_first else MAX_VISITED_CALLS // MAX_REPORTED_KEYS
     kinds, state = examined.openings.of(key.calls, examined.columns.kinds if view is None else view.kinds)
@@ -394,7 +400,8 @@ def _decide(
 def _first_outcome(
     calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
 ) -> KeyOutcome:
-    algorithm, searches = "", None
+    algorithm = ""
+    searches = None
     try:
         budget.check()
         if method == "auto" and _has_transactions(model):
@@ -431,7 +438,9 @@ def _invalid(
     from .certificates import of_witness
     from .explain.evidence import WitnessEvidence
 
-    history, violations, invalid_keys = question.history, [], len(refuted)
+    history = question.history
+    violations = []
+    invalid_keys = len(refuted)
     for witness, key in zip(witnesses, refuted, strict=False):
         evidence = WitnessEvidence(history, question.model, witness, key_named=question.keyed)
         nearby = evidence.nearby_writes(key.calls, kinds)

@@ -216,7 +216,8 @@ class _Segment:
 
     def _sought(self, operations: Iterable[Running]) -> set[Hashable] | None:
         """Return the values that the operations read, or None unless all are plain register accesses."""
-        kinds, column = self._table.build(), [self._kind(each) for each in operations]
+        kinds = self._table.build()
+        column = [self._kind(each) for each in operations]
         if not all(kinds.flat[kind] and kinds.differs[kind] == NONE for kind in column):
             return None
         return {
@@ -227,7 +228,8 @@ class _Segment:
 
     def written(self, operation: Running) -> Hashable | None:
         """Return what an operation writes, if it does nothing else."""
-        kinds, kind = self._table.build(), self._kind(operation)
+        kinds = self._table.build()
+        kind = self._kind(operation)
         plain = kinds.flat[kind] and kinds.reads[kind] == kinds.differs[kind] == NONE
         return ("written", freeze(kinds.values[kinds.writes[kind]])) if plain else None
 
@@ -245,7 +247,8 @@ class _Segment:
         return len(self.operations) - 1
 
     def _kind(self, operation: Running) -> int:
-        known, model = operation.status == OK, self._model
+        known = operation.status == OK
+        model = self._model
         result = operation.result if known else None
         name = (_name(operation, model), known, operation.applied, freeze(result))
         kind = self._kinds.get(name)

@@ -78,7 +78,8 @@ def short_witness(
 
 def _behind(accesses: Accesses, core: Sequence[int]) -> set[int] | None:
     """Return `core` and all calls behind it, or None if there are too many."""
-    observed, found = observed_values(accesses), zeros(len(accesses.reads) + 1)
+    observed = observed_values(accesses)
+    found = zeros(len(accesses.reads) + 1)
     chosen = set(core)
     pending = list(chosen)
     while pending and len(chosen) <= MAX_RELEVANT_CALLS:
@@ -91,7 +92,8 @@ def _behind(accesses: Accesses, core: Sequence[int]) -> set[int] | None:
 @kernel
 def _directly_behind(calls: Accesses, observed: Column, call: int, found: Column) -> int:
     """Collect the writers of the value that a call read and, if it crashed, one reader of its value."""
-    count, witness = 0, NONE
+    count = 0
+    witness = NONE
     needs_witness = calls.writes[call] != NONE and calls.returns[call] == FOREVER
     for other in range(len(calls.reads)):
         if calls.reads[call] != NONE and calls.writes[other] == calls.reads[call]:
@@ -99,7 +101,8 @@ def _directly_behind(calls: Accesses, observed: Column, call: int, found: Column
             count += 1
         if needs_witness and calls.reads[other] == calls.writes[call]:
             if calls.returns[other] != FOREVER:
-                witness, needs_witness = other, False
+                witness = other
+                needs_witness = False
             elif witness == NONE and calls.writes[other] != NONE and observed[calls.writes[other]]:
                 witness = other
     found[count] = witness

@@ -86,7 +86,8 @@ class Stream:
         """
         position = self.lines
         self.lines += 1
-        process, kind = line.get("process"), line.get("type")
+        process = line.get("process")
+        kind = line.get("type")
         if process == NEMESIS:
             return
         if type(process) is not int or not (kind == "invoke" or kind in STATUS_OF_TYPE):
@@ -126,8 +127,10 @@ class Stream:
         if line["type"] != "ok":
             operation.status = FAILED if line["type"] == "fail" else CRASHED
             return
-        operation.status, operation.returned = OK, position
-        operation.result, operation.applied = line.get("value"), line.get("applied", True) is not False
+        operation.status = OK
+        operation.returned = position
+        operation.result = line.get("value")
+        operation.applied = line.get("applied", True) is not False
         self.completed += 1
         self._changed[name] = None
 
@@ -174,7 +177,8 @@ class Stream:
             del self._objects[name]
             self._idle.put(name, states[0])
         elif len(states) == 1:
-            held.known, held.since = states[0], [*held.growing.operations]
+            held.known = states[0]
+            held.since = [*held.growing.operations]
         elif held.since is not None and len(held.since) > MAX_EXPLAINED_OPERATIONS:
             held.since = None
 
@@ -211,7 +215,9 @@ class Stream:
             draft.lines.count = each.invoked + 1
             draft.begin(each.process, each.f, held.key, each.value, NO_TIME)
             if each.status == OK:
-                draft.status[-1], draft.complete[-1], draft.results[-1] = ENDED, each.returned, each.result
+                draft.status[-1] = ENDED
+                draft.complete[-1] = each.returned
+                draft.results[-1] = each.result
                 if not each.applied:
                     draft.unapplied.add(len(draft.f) - 1)
         return draft.history(self._source)

@@ -106,7 +106,8 @@ def find_patterns(shapes: Column, values: Column, results: Column, numbering: Nu
         ]
         for side, half in enumerate(halves):
             _scatter(numbering.of_all([numbering.values[pair][side] for pair in pairs]), column(pairs), half)
-    operands, codes = _Operands(values, results, *halves, numbering.of(None)), zeros(len(values))
+    operands = _Operands(values, results, *halves, numbering.of(None))
+    codes = zeros(len(values))
     _encode(shapes, operands, types, len(distinct), codes)
     return Patterns(*number_rows(codes), operands)
 
@@ -130,8 +131,10 @@ def _encode(shapes: Column, operands: _Operands, types: Column, distinct: int, c
     """Make one number of each kind's shape, its two types, and which operands are missing or equal."""
     null = operands.null
     for kind in range(len(codes)):
-        value, result = operands.values[kind], operands.results[kind]
-        left, right = operands.left[value], operands.right[value]
+        value = operands.values[kind]
+        result = operands.results[kind]
+        left = operands.left[value]
+        right = operands.right[value]
         bits = (value == result) | (value == null) << 1 | (result == null) << 2
         if left != NONE:
             bits |= 8 | (left == right) << 4 | (left == result) << 5 | (right == result) << 6
@@ -144,7 +147,8 @@ def _fetch(  # noqa: PLR0917 - a kernel takes positional arguments
     patterns: Patterns, accessed: Column, initial: int, ways: _Ways, renumbered: Column, old: Column
 ) -> int:
     """Fill `ways` and `old`, and return the number of values. `renumbered` has each new number plus 1."""
-    old[0], count = initial, 1
+    old[0] = initial
+    count = 1
     renumbered[initial] = 1
     for kind in range(len(patterns.of_kind)):
         for way in range(3):

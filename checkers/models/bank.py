@@ -84,7 +84,9 @@ class Bank(Model):
         if call.f == "read":
             fits = not call.known or call.result is ANYTHING or by_account(call.result) == balances
             return state if fits else ILLEGAL
-        source, target, amount = str(call.value["from"]), str(call.value["to"]), call.value["amount"]
+        source = str(call.value["from"])
+        target = str(call.value["to"])
+        amount = call.value["amount"]
         if not self.overdraft and balances.get(source, 0) < amount:
             # A transfer that timed out may have been refused for lack of funds.
             return ILLEGAL if call.known else state
@@ -133,7 +135,9 @@ class _Unopened(Bank):
                 if not call.known or call.result is ANYTHING
                 else self._opened(moved, least, call.result)
             )
-        source, target, amount = str(call.value["from"]), str(call.value["to"]), call.value["amount"]
+        source = str(call.value["from"])
+        target = str(call.value["to"])
+        amount = call.value["amount"]
         after = _moved(moved, source, target, amount)
         low = min(least.get(source, 0), plus(moved.get(source, 0), -amount))
         return {"moved": after, "least": {**least, source: low}}

@@ -21,7 +21,8 @@ class Entry(Generic[_Model_co]):
     """What is known of a model before it is loaded. `place` is "module:Class" in this package."""
 
     def __init__(self, name: str, place: str, functions: tuple[str, ...]) -> None:
-        self.name, self.functions = name, functions
+        self.name = name
+        self.functions = functions
         self.module, _, self.class_name = f"{__package__}.{place}".partition(":")
 
     def load(self) -> type[_Model_co]:

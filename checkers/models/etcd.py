@@ -119,7 +119,8 @@ class Store:
 
     def _do(self, f: str, asked: Request) -> Answer:
         if f == "put":
-            held, revision = self._replace(asked["key"]), self.revision + 1
+            held = self._replace(asked["key"])
+            revision = self.revision + 1
             created = held.create_revision or revision
             self.cells[asked["key"]] = Cell(
                 asked["value"], created, revision, held.version + 1, asked.get("lease", 0)
@@ -270,7 +271,8 @@ def _part_complaint(action: Any) -> str | None:
 
 
 def _action_complaint(f: str, asked: Any) -> str | None:
-    needed, allowed = _NEEDED[f], _NEEDED[f] | _ALLOWED[f]
+    needed = _NEEDED[f]
+    allowed = _NEEDED[f] | _ALLOWED[f]
     if not isinstance(asked, Mapping) or not needed <= set(asked) <= allowed:
         return f"needs an object with {' and '.join(sorted(needed))}, not {show(asked)}"
     texts = [asked["key"], asked.get("range_end", "")]
@@ -333,7 +335,8 @@ def _are_numbers(reported: Request, names: Iterable[str]) -> bool:
 
 def _from_answer(answer: Request) -> Any:
     """Return the state that a range over all keys describes, or None if it describes none."""
-    revision, found = answer.get("revision"), answer.get("kvs") or ()
+    revision = answer.get("revision")
+    found = answer.get("kvs") or ()
     if not is_integer(revision) or _answer_complaint(answer) is not None:
         return None
     cells = []

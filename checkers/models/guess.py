@@ -119,12 +119,15 @@ def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | 
     """Return the one of Jepsen's tests whose shapes the first operations of each function have."""
     tests = list(with_functions(catalog.JEPSEN_TESTS, functions))
     calls = []
-    for name in functions if tests else ():
-        own = compress(range(len(history)), map(history.functions.index(name).__eq__, history.f))
-        for index in islice((index for index in own if history.status[index] != _FAIL), SAMPLED_OPERATIONS):
-            converted = history.values[index], history.results[index], history.status[index]
-            value, result, status = history.written.get(index, converted)
-            calls.append(Call(name, value, result, status == 0))
+    if tests:
+        for name in functions:
+            own = compress(range(len(history)), map(history.functions.index(name).__eq__, history.f))
+            for index in islice(
+                (index for index in own if history.status[index] != _FAIL), SAMPLED_OPERATIONS
+            ):
+                converted = history.values[index], history.results[index], history.status[index]
+                value, result, status = history.written.get(index, converted)
+                calls.append(Call(name, value, result, status == 0))
     return next(
         (test for test in tests if not any(map(test().complaint, calls)) and test.is_meant(calls)), None
     )
@@ -171,20 +174,22 @@ def poor_fit(history: History, model: Model) -> str:
     """
     written: set[str] = set()
     read: set[str] = set()
-    for operation in history if model.name in _OF_VALUES + _OF_ELEMENTS else ():
-        if operation.f in _READS:
-            found = operation.result
-            read.update(
-                map(_shape, found if model.name in _OF_ELEMENTS and isinstance(found, list) else [found])
-            )
-        else:
-            is_pair = operation.f == "cas" and isinstance(operation.value, list)
-            written.update(map(_shape, operation.value if is_pair else [operation.value]))
-            if model.name in _OF_ELEMENTS and isinstance(operation.value, list):
-                written.update(map(_shape, operation.value))  # it may be a key and an element
-        if (written & read) - {""}:
-            return ""
-    written, read = written - {""}, read - {""}
+    if model.name in _OF_VALUES + _OF_ELEMENTS:
+        for operation in history:
+            if operation.f in _READS:
+                found = operation.result
+                read.update(
+                    map(_shape, found if model.name in _OF_ELEMENTS and isinstance(found, list) else [found])
+                )
+            else:
+                is_pair = operation.f == "cas" and isinstance(operation.value, list)
+                written.update(map(_shape, operation.value if is_pair else [operation.value]))
+                if model.name in _OF_ELEMENTS and isinstance(operation.value, list):
+                    written.update(map(_shape, operation.value))  # it may be a key and an element
+            if (written & read) - {""}:
+                return ""
+    written = written - {""}
+    read = read - {""}
     if not written or not read:
         return ""
     test = jepsen_test(history, set(history.functions))
@@ -233,7 +238,8 @@ def _none_fits(history: History, calls: Sequence[_Placed], watch: Watch) -> str:
         if left:
             models = left
             continue
-        where, name = f"The operation at {history[index].place} fits no model", show_name(call.f)
+        where = f"The operation at {history[index].place} fits no model"
+        name = show_name(call.f)
         alone = [entry.name for entry in catalog.SEQUENTIAL if entry.load()().complaint(call) is None]
         if len(models) < len(catalog.GUESSED):
             before = ", ".join(model.name for model in models)

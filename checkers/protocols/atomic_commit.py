@@ -75,7 +75,8 @@ def _disagreement(txn: str, notes: list[NodeNote]) -> Broken | None:
     other = next((note for note in notes if note.fields["outcome"] != first.fields["outcome"]), None)
     if other is None:
         return None
-    one, two = first.fields["outcome"], other.fields["outcome"]
+    one = first.fields["outcome"]
+    two = other.fields["outcome"]
     who = "later" if first.node == other.node else f"{other.node} decided"
     sentence = f"{first.node} decided to {one} transaction {txn}, and {who} to {two} it."
     return Broken(KIND, sentence, ((first, f"it decides to {one}"), (other, f"it decides to {two}")))

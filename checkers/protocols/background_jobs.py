@@ -186,7 +186,8 @@ class JobsExclusive(_JobPromise):
                     other for other in running if run.before(start, other[1]) and run.before(other[0], end)
                 )
                 if (other := next(overlaps, None)) is not None:
-                    first, second = other[0].fields["job"], start.fields["job"]
+                    first = other[0].fields["job"]
+                    second = start.fields["job"]
                     says = (f"{first} starts", f"{first} ends", f"{second} starts", f"{second} ends")
                     yield Broken(
                         "MUTEX",

@@ -81,7 +81,8 @@ class Balance(Promise):
 
 def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
     """Return how long a server had been down or back at this note, or None if it was not."""
-    server, gone = note.fields["server"], note.kind == "ejected"
+    server = note.fields["server"]
+    gone = note.kind == "ejected"
     since: int | None = None
     before = False
     for each in run.disturbances:
@@ -89,7 +90,8 @@ def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
             break
         now = server in each.silent or (server, balancer) in each.impaired
         if now != before:
-            since, before = each.time, now
+            since = each.time
+            before = now
     return note.time - since if since is not None and before == gone else None
 
 

@@ -53,7 +53,8 @@ class Consensus(Promise):
         first: dict[Hashable, NodeNote] = {}
         broken = set()
         for note in sorted(run.known("chosen"), key=lambda note: note.time):
-            decision, value = _decision(note), note.fields["value"]
+            decision = _decision(note)
+            value = note.fields["value"]
             earlier = first.setdefault(decision, note)
             if decision in broken:
                 continue
@@ -86,11 +87,14 @@ def _reused_ballots(run: Run) -> Iterator[Broken]:
     first: dict[Hashable, NodeNote] = {}
     broken = set()
     for note in sorted(run.known("issued"), key=lambda note: note.time):
-        decision, ballot, value = _decision(note), note.fields["ballot"], note.fields["value"]
+        decision = _decision(note)
+        ballot = note.fields["ballot"]
+        value = note.fields["value"]
         earlier = first.setdefault((decision, freeze(ballot)), note)
         if decision not in broken and freeze(earlier.fields["value"]) != freeze(value):
             broken.add(decision)
-            one, two = show(earlier.fields["value"]), show(value)
+            one = show(earlier.fields["value"])
+            two = show(value)
             sentence = (
                 f"Ballot {show(ballot)} was used to propose both {one} and {two}{_which_decision(note)}."
             )
@@ -99,7 +103,8 @@ def _reused_ballots(run: Run) -> Iterator[Broken]:
 
 def _disagreement(earlier: NodeNote, later: NodeNote) -> Broken:
     """Agreement, or integrity where it is the same node."""
-    first, second = show(earlier.fields["value"]), show(later.fields["value"])
+    first = show(earlier.fields["value"])
+    second = show(later.fields["value"])
     who = "later" if earlier.node == later.node else f"{later.node} learnt"
     sentence = (
         f"{earlier.node} learnt that {first} was chosen{_which_decision(earlier)}, and {who} that {second} "

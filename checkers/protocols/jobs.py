@@ -46,7 +46,8 @@ class Jobs(Promise):
 
 
 def _is_done_job(operation: ClientOperation) -> bool:
-    is_done, lines = operation.f in ELEMENTS and operation.status == "ok", operation.value
+    is_done = operation.f in ELEMENTS and operation.status == "ok"
+    lines = operation.value
     return is_done and isinstance(lines, list) and all(isinstance(line, str) for line in lines)
 
 
@@ -61,7 +62,8 @@ def _difference(f: str, lines: Sequence[str], output: Any) -> tuple[str, str] | 
     if f == "word-count":
         found = Counter({_show(word): count for word, count in output})
     expected = Counter(map(_show, ELEMENTS[f](lines)))
-    missing, more = expected - found, found - expected
+    missing = expected - found
+    more = found - expected
     foreign = next((each for each in more if each not in expected), None)
     if foreign is not None:
         wrong = "OUTPUT", f"returned {foreign}, which doesn't follow from its input"

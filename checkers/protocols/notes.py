@@ -121,9 +121,12 @@ def _odd_note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
     """Read a line that msgspec has refused."""
     content = _parsed(line)
     if isinstance(content, dict):
-        time, kind, fields = content.get("time"), content.get("kind"), content.get("fields")
+        time = content.get("time")
+        kind = content.get("kind")
+        fields = content.get("fields")
         if type(time) is int and isinstance(kind, str) and isinstance(fields, dict):
-            again, margin = content.get("again") is True, content.get("margin")
+            again = content.get("again") is True
+            margin = content.get("margin")
             return NodeNote(
                 node, number, time - origin, intern(kind), fields, again, margin if type(margin) is int else 0
             )

@@ -85,7 +85,8 @@ def _end(operation: ClientOperation) -> int:
 
 
 def _broken(outer: Section, inner: Section) -> Broken:
-    one, other = outer.write.process, inner.write.process
+    one = outer.write.process
+    other = inner.write.process
     cited = (
         (outer.acquire, f"process {one} acquires the lock"),
         (outer.read, f"process {one} reads the guarded value"),

@@ -42,7 +42,8 @@ class Placement(Promise):
                     "different lengths",
                 )
             loads = {group: owners.count(group) for group in groups}
-            most, least = max(loads, key=loads.__getitem__), min(loads, key=loads.__getitem__)
+            most = max(loads, key=loads.__getitem__)
+            least = min(loads, key=loads.__getitem__)
             if sum(loads.values()) < len(owners):
                 sentence = f"{note.node} placed shards on groups that are not in the configuration."
                 yield Broken(KIND, sentence, ((note, f"the groups are {', '.join(loads)}"),))

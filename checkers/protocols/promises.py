@@ -37,7 +37,8 @@ class _WatchedNotes(Mapping[str, Sequence[NodeNote]]):
     """Notes that remember whether a property looked at them."""
 
     def __init__(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
-        self._notes, self.were_read = notes, False
+        self._notes = notes
+        self.were_read = False
 
     def __getitem__(self, node: str) -> Sequence[NodeNote]:
         self.were_read = True
@@ -55,7 +56,8 @@ def decide(promise: Promise, run: Run) -> CheckResult:
     """Decide whether a run kept a property. It is unknown if the run has nothing that the property reads."""
     if isinstance(promise, DecidesAlone) and type(promise).__module__.startswith("splitbrain."):
         return promise.decide(run.notes)
-    method, counts = promise.method, {node: len(notes) for node, notes in run.notes.items()}
+    method = promise.method
+    counts = {node: len(notes) for node, notes in run.notes.items()}
     try:
         run = readable(promise, run)
         if not promise.reads and not any(counts.values()):

@@ -36,18 +36,20 @@ def readable(promise: Promise, run: Run) -> Run:
     Raises:
         UnreadableError: one of the property's own notes has a missing or invalid field.
     """
-    reads, seen = promise.reads, set()
+    reads = promise.reads
+    seen = set()
     foreign: dict[tuple[str, int], NodeNote] = {}
-    for notes in run.notes.values() if reads else ():
-        for note in notes:
-            fields = reads.get(note.kind)
-            if fields is None:
-                continue
-            if len(fields) > 1 and fields.keys().isdisjoint(note.fields):
-                foreign[note.node, note.line] = note
-            else:
-                _check(note, fields)
-                seen.add(note.kind)
+    if reads:
+        for notes in run.notes.values():
+            for note in notes:
+                fields = reads.get(note.kind)
+                if fields is None:
+                    continue
+                if len(fields) > 1 and fields.keys().isdisjoint(note.fields):
+                    foreign[note.node, note.line] = note
+                else:
+                    _check(note, fields)
+                    seen.add(note.kind)
     if not foreign:
         return run
     for note in foreign.values():

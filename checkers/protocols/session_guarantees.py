@@ -135,7 +135,8 @@ class SessionGuarantees(Promise):
         pasts: dict[Session, dict[Session, int]] = defaultdict(dict)
         reads: dict[Session, list[Read]] = defaultdict(list)
         for operation, session in in_order(run.operations):
-            name, past = freeze(operation.key), pasts[session]
+            name = freeze(operation.key)
+            past = pasts[session]
             key = keys[name]
             if operation.f in WRITES:
                 write = Write(operation, session, past.get(session, 0) + 1, past)
@@ -212,8 +213,10 @@ def _violation(
     read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[WriteDependency] = ()
 ) -> Broken:
     """Name the guarantee that a read violates, from how the newer write entered its past."""
-    operation, by = read.operation, newer.operation
-    place, process = _place(operation.key), operation.process
+    operation = read.operation
+    by = newer.operation
+    place = _place(operation.key)
+    process = operation.process
     what = f"deleted {place}" if written(by) is None else f"wrote {show(written(by))} to {place}"
     seen = next((each.operation for each in earlier if each.source is newer), None)
     cited = {by.invoke: (by, "this value is newer than the one that the last read returned")}
@@ -223,9 +226,11 @@ def _violation(
             f"its client had seen {_value(step.older)} before, so {_value(step.newer)} is the newer value",
         )
     if newer.session == read.session:
-        rule, before = "read your writes", f"it {what} itself"
+        rule = "read your writes"
+        before = f"it {what} itself"
     elif seen is not None:
-        rule, before = "monotonic reads", f"it had read {show(written(by))}"
+        rule = "monotonic reads"
+        before = f"it had read {show(written(by))}"
         cited.setdefault(seen.invoke, (seen, "the client reads the newer value"))
     else:
         via = next(each for each in earlier if each.source and newer.within(each.source.past))

@@ -76,7 +76,8 @@ def _slot(note: NodeNote) -> int:
 
 
 def _skipped(before: NodeNote, note: NodeNote) -> Broken:
-    previous_slot, next_slot = _slot(before), _slot(note)
+    previous_slot = _slot(before)
+    next_slot = _slot(note)
     missing = (
         f"slot {previous_slot + 1}"
         if next_slot == previous_slot + 2
@@ -91,7 +92,8 @@ def _skipped(before: NodeNote, note: NodeNote) -> Broken:
 
 
 def _difference(earlier: NodeNote, later: NodeNote) -> Broken:
-    first, second = show(earlier.fields["value"]), show(later.fields["value"])
+    first = show(earlier.fields["value"])
+    second = show(later.fields["value"])
     sentence = (
         f"{earlier.node} applied {first} in slot {earlier.fields['slot']}, but {later.node} applied {second}."
     )

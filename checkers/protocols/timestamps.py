@@ -69,10 +69,13 @@ def _got_id(operation: ClientOperation) -> bool:
 
 def _given(operation: ClientOperation) -> _Given | None:
     """Return the timestamp that an operation got, if it got one."""
-    result, began, ended = operation.result, operation.time, operation.end_time
+    result = operation.result
+    began = operation.time
+    ended = operation.end_time
     if operation.status != "ok" or not isinstance(result, dict) or began is None or ended is None:
         return None
-    time, error = _pair(result.get("time")), result.get("error")
+    time = _pair(result.get("time"))
+    error = result.get("error")
     if time is None or type(error) is not int:
         return None
     return _Given(began, ended, str(result.get("node")), time, error, operation)

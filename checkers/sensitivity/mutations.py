@@ -105,7 +105,9 @@ class Replay:
         return call.f, repr(call.value)
 
     def _flat_states(self, initial: Any) -> list[Any]:
-        states, values, writes = [initial], self._kinds.values, self._kinds.writes
+        states = [initial]
+        values = self._kinds.values
+        writes = self._kinds.writes
         for call in self.order:
             written = writes[self.calls.kinds[call]]
             states.append(states[-1] if written == NONE else values[written])
@@ -253,7 +255,8 @@ def _held(state: Any, call: Call) -> Iterator[Any]:
 
 def _filled_in(cells: Mapping[Any, Any], actions: Sequence[Any]) -> list[Any]:
     """Return a transaction with its reads filled in from some cells."""
-    held, filled = dict(cells), []
+    held = dict(cells)
+    filled = []
     for action in actions:
         if not isinstance(action, (list, tuple)) or len(action) != _TRIPLE:
             return list(actions)

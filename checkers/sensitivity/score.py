@@ -147,7 +147,8 @@ def measure_sensitivity(
         return Sensitivity({way: Tally() for way in WAYS}, (), len(history), complete=False)
     budget = (budget or Budget()).sooner(timeout)
     beginning = _beginning(history)
-    model, initial = to_decide(model), proof["initial"]
+    model = to_decide(model)
+    initial = proof["initial"]
     model, initial = (Possibilities(model) if isinstance(initial, States) else model).starting(initial)
     try:
         columns = normalise(
@@ -194,14 +195,14 @@ def _beginning(history: History) -> History:
     end = history.invoke[MAX_OPERATIONS]
     cut = range(MAX_OPERATIONS)
     over = [history.complete[index] >= end for index in cut]
-    status, complete, results = (
-        history.status[:MAX_OPERATIONS],
-        history.complete[:MAX_OPERATIONS],
-        list(history.results[:MAX_OPERATIONS]),
-    )
+    status = history.status[:MAX_OPERATIONS]
+    complete = history.complete[:MAX_OPERATIONS]
+    results = list(history.results[:MAX_OPERATIONS])
     for index in cut:
         if over[index]:
-            status[index], complete[index], results[index] = INFO, NEVER, None
+            status[index] = INFO
+            complete[index] = NEVER
+            results[index] = None
     return replace(
         history,
         process=history.process[:MAX_OPERATIONS],

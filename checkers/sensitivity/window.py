@@ -71,14 +71,16 @@ class View:
         older = self._crashed[: bisect_left(self._crashed, first)]
         seen = Calls(calls.key, [], [], [], [])
         for number in chain(older, range(first, last)):
-            invoked, returned = calls.invokes[number], calls.returns[number]
+            invoked = calls.invokes[number]
+            returned = calls.returns[number]
             if not window.shows(invoked, returned):
                 continue
             kind = changed.get(number, calls.kinds[number])
             if returned != FOREVER and window.crashes(invoked, returned):
                 if kinds.observer[kind]:
                     continue
-                kind, returned = crashed(kind), FOREVER
+                kind = crashed(kind)
+                returned = FOREVER
             seen.kinds.append(kind)
             seen.invokes.append(invoked)
             seen.returns.append(returned)

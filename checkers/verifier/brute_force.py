@@ -54,18 +54,20 @@ def exhaust(tasks: Sequence[Task], held: Mapping[Hashable, Hashable], budget: Bu
         for state, effective in waiting:
             budget.charge(1)
             # Effects after the returning one can wait for the next return, where they are tried anyway.
-            for candidate in () if number in effective else open_tasks - effective:
-                if twin_before[candidate] is not None and twin_before[candidate] not in effective:
-                    continue
-                after = take(tasks[candidate].steps, state, numbers, budget)
-                if after is not None and (extended := (after, effective | {candidate})) not in alive:
-                    alive[extended] = tasks[candidate].invoke, alive[state, effective]
-                    waiting.append(extended)
+            if number not in effective:
+                for candidate in open_tasks - effective:
+                    if twin_before[candidate] is not None and twin_before[candidate] not in effective:
+                        continue
+                    after = take(tasks[candidate].steps, state, numbers, budget)
+                    if after is not None and (extended := (after, effective | {candidate})) not in alive:
+                        alive[extended] = tasks[candidate].invoke, alive[state, effective]
+                        waiting.append(extended)
         alive = {(state, done - {number}): way for (state, done), way in alive.items() if number in done}
         open_tasks.remove(number)
         if not alive:
             return None
-    order, way = [], next(iter(alive.values()))
+    order = []
+    way = next(iter(alive.values()))
     while way is not None:
         position, way = way
         order.append(position)

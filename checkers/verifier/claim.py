@@ -219,7 +219,8 @@ def refuted_key(
     """
     if "key" not in certificate:
         raise RejectedError("The certificate does not name the `key` that has the violation.")
-    shown, key = show(certificate["key"]), identity(certificate["key"])
+    shown = show(certificate["key"])
+    key = identity(certificate["key"])
     if not claim.keyed and certificate["key"] is not None:
         raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
     on_key = group(claim, operations).get(key)

@@ -48,10 +48,8 @@ def verify_lost_values(certificate: Mapping[str, Any], history: History, budget:
         budget.charge(len(tasks))
         if not isinstance(pair, list) or len(pair) != 2:
             raise RejectedError(f"The certificate's `gone` must be pairs of positions, not {show(pair)}.")
-        insertion, witness = (
-            _completed(tasks, pair[0], "put"),
-            _completed(tasks, pair[1], "take", "look", "empty"),
-        )
+        insertion = _completed(tasks, pair[0], "put")
+        witness = _completed(tasks, pair[1], "take", "look", "empty")
         if insertion.steps[0].left in taken or not _shows_gone(
             claim, which, list(tasks.values()), insertion, witness
         ):
@@ -98,10 +96,14 @@ def verify_bounds(certificate: Mapping[str, Any], history: History, budget: Budg
     claim, tasks = _tasks(certificate, history)
     budget.charge(len(tasks))
     later = _completed(tasks, certificate.get("later"), "read")
-    began, ended, first = -1, -1, claim.start([later.steps[0].register])[0]
+    began = -1
+    ended = -1
+    first = claim.start([later.steps[0].register])[0]
     if certificate.get("earlier") is not None:
         earlier = _completed(tasks, certificate["earlier"], "read")
-        began, ended, first = earlier.invoke, earlier.complete or 0, earlier.steps[0].found
+        began = earlier.invoke
+        ended = earlier.complete or 0
+        first = earlier.steps[0].found
     second = later.steps[0].found
     if ended > later.invoke or type(first) is not int or type(second) is not int:
         raise RejectedError("The certificate's reads must follow each other, and return whole numbers.")
@@ -110,9 +112,11 @@ def verify_bounds(certificate: Mapping[str, Any], history: History, budget: Budg
         amounts: list[Any] = [step.left for step in each.steps if step.kind == "plus"]
         amount = sum(amounts)
         if each.complete is not None and ended < each.invoke and each.complete < later.invoke:
-            least, most = least + amount, most + amount
+            least = least + amount
+            most = most + amount
         elif (each.complete is None or began < each.complete) and each.invoke < (later.complete or 0):
-            least, most = least + min(amount, 0), most + max(amount, 0)
+            least = least + min(amount, 0)
+            most = most + max(amount, 0)
     found = (
         f"the counter went from {first} to {second}, and the additions allow a change of {least} to {most}"
     )

@@ -76,7 +76,8 @@ def require_counts(certificate: Mapping[str, Any], notes: Mapping[str, Sequence[
     if not isinstance(counts, dict):
         raise RejectedError("The certificate's `notes` must be an object.")
     for node in sorted({*counts, *notes}):
-        count, claimed = len(notes.get(node, ())), counts.get(node)
+        count = len(notes.get(node, ()))
+        claimed = counts.get(node)
         if type(claimed) is not int or claimed != count:
             raise RejectedError(
                 f"The node {show(node)} noted {count} events, but the certificate says {show(claimed)}."

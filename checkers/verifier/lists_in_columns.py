@@ -58,7 +58,8 @@ def confirms(claim: Claim, history: History, order: Sequence[int], budget: Budge
     numbers = {position: number for number, position in enumerate(history.invoke)}
     ordered = column(numbers.get(position, _NONE) for position in order)
     actions = _Actions(found.first, found.kind, found.key, found.start, found.length, found.elements)
-    last, previous = filled(len(found.keys), _NONE), filled(len(found.kind), _NONE)
+    last = filled(len(found.keys), _NONE)
+    previous = filled(len(found.kind), _NONE)
     with checking(budget.check):
         holds = (
             _is_complete(ordered, history.status, filled(len(history), 0))

@@ -56,8 +56,10 @@ def verify_stall(certificate: Mapping[str, Any], history: History, budget: Budge
     Raises:
         RejectedError: the certificate is malformed, or one of the two claims is false.
     """
-    bound, span = _bound(certificate), _span(certificate.get("span"))
-    start, end = _time(certificate, "from"), _time(certificate, "to")
+    bound = _bound(certificate)
+    span = _span(certificate.get("span"))
+    start = _time(certificate, "from")
+    end = _time(certificate, "to")
     if not span.start <= start or not end <= span.end or end - start < bound:
         raise RejectedError(
             f"The time from {_seconds(start)} to {_seconds(end)} must lie in the healthy span and be at"
@@ -94,7 +96,8 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
     Raises:
         RejectedError: the certificate is malformed, a count is wrong, or there is a stall.
     """
-    bound, spans = _bound(certificate), certificate.get("spans")
+    bound = _bound(certificate)
+    spans = certificate.get("spans")
     if not isinstance(spans, list) or not spans:
         raise RejectedError("The certificate's `spans` must be a list of at least one healthy span.")
     lost = _lost(certificate, history)

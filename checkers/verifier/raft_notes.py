@@ -152,7 +152,8 @@ def _two_leaders(notes: Sequence[NodeNote]) -> str | None:
 def _two_votes(notes: Sequence[NodeNote]) -> str | None:
     cast: dict[tuple[str, int], str] = {}
     for note in notes:
-        term, candidate = note.fields.get("term"), note.fields.get("for")
+        term = note.fields.get("term")
+        candidate = note.fields.get("for")
         if note.kind != "voted" or type(term) is not int or not isinstance(candidate, str):
             continue
         first_choice = cast.setdefault((note.node, term), candidate)
@@ -173,7 +174,8 @@ def _logs_differ(notes: Sequence[NodeNote]) -> str | None:
 def _states_differ(notes: Sequence[NodeNote]) -> str | None:
     states = [(index, digest) for index, _, digest in _snapshots(notes)]
     for note in notes:
-        first, digests = note.fields.get("first"), note.fields.get("digests")
+        first = note.fields.get("first")
+        digests = note.fields.get("digests")
         if note.kind == "applied" and type(first) is int and isinstance(digests, (list, tuple)):
             states.extend(enumerate(digests, start=first))
     seen: dict[int, Any] = {}
@@ -186,7 +188,8 @@ def _states_differ(notes: Sequence[NodeNote]) -> str | None:
 def _incomplete_leader(notes: Sequence[NodeNote], budget: Budget) -> str | None:
     commits = list(_commits(notes))
     for note in notes:
-        term, last = note.fields.get("term"), note.fields.get("last")
+        term = note.fields.get("term")
+        last = note.fields.get("last")
         if note.kind != "elected" or type(term) is not int or type(last) is not int:
             continue
         budget.charge(1)
@@ -208,10 +211,13 @@ def _lost_entry(notes: Sequence[NodeNote], budget: Budget) -> str | None:
         # The earliest term binds the most logs.
         committed[place] = min(in_term, committed.get(place, in_term))
     log: dict[int, tuple[str, int]] = {}
-    node, end = None, 0
+    node = None
+    end = 0
     for note, following in zip_longest(notes, notes[1:]):
         if note.node != node or note.fields.get("new_disk") is True:
-            node, log, end = note.node, {}, 0
+            node = note.node
+            log = {}
+            end = 0
         stated = _stated(note, following)
         if stated is None:
             continue
@@ -230,7 +236,8 @@ def _lost_entry(notes: Sequence[NodeNote], budget: Budget) -> str | None:
 def _stated(note: NodeNote, following: NodeNote | None) -> tuple[int, Sequence[tuple[int, Any]]] | None:
     """Return the first index and the entries of the log suffix that a note states, or None."""
     if note.kind in ("appended", "recovered"):
-        first, entries = note.fields.get("first"), [(term, digest) for _, term, digest, _ in _log(note)]
+        first = note.fields.get("first")
+        entries = [(term, digest) for _, term, digest, _ in _log(note)]
         listed = note.fields.get("entries")
         whole = isinstance(listed, (list, tuple)) and len(listed) == len(entries)
         return (first, entries) if type(first) is int and whole else None
@@ -250,7 +257,8 @@ def _stated(note: NodeNote, following: NodeNote | None) -> tuple[int, Sequence[t
 def _commits(notes: Sequence[NodeNote]) -> Iterator[tuple[int, int, Any]]:
     """Yield (index, term in which that was known, digest) of each commit index."""
     for note in notes:
-        index, in_term = note.fields.get("index"), note.fields.get("in_term")
+        index = note.fields.get("index")
+        in_term = note.fields.get("in_term")
         if note.kind == "committed" and type(index) is int and type(in_term) is int:
             yield index, in_term, note.fields.get("digest")
 
@@ -266,7 +274,8 @@ def _reach_down(last: int, digest: Any, notes: Sequence[NodeNote]) -> dict[int, 
     log = {last: digest} if last > 0 else {}
     # With two candidates the notes don't say which log was the leader's, so nothing below is claimed.
     while len(below := links.get((last, repr(digest)), set())) == 1:
-        last, digest = last - 1, texts[next(iter(below))]
+        last = last - 1
+        digest = texts[next(iter(below))]
         log[last] = digest
     return log
 
@@ -288,19 +297,23 @@ def _snapshots(notes: Sequence[NodeNote]) -> Iterator[tuple[int, int, Any]]:
     for note in notes:
         snapshot: Any = None
         if note.kind == "recovered":
-            snapshot, digest = note.fields.get("snapshot"), note.fields.get("previous")
+            snapshot = note.fields.get("snapshot")
+            digest = note.fields.get("previous")
         elif note.kind in ("snapshot-taken", "snapshot-installed"):
-            snapshot, digest = note.fields, note.fields.get("digest")
+            snapshot = note.fields
+            digest = note.fields.get("digest")
         if not isinstance(snapshot, Mapping):
             continue
-        index, term = snapshot.get("index"), snapshot.get("term")
+        index = snapshot.get("index")
+        term = snapshot.get("term")
         if type(index) is int and type(term) is int and digest is not None:
             yield index, term, digest
 
 
 def _log(note: NodeNote) -> Iterator[tuple[int, int, Any, Any]]:
     """Yield (index, term, digest, digest below or None) of the entries that a note states."""
-    first, entries = note.fields.get("first"), note.fields.get("entries")
+    first = note.fields.get("first")
+    entries = note.fields.get("entries")
     if note.kind not in ("appended", "recovered") or type(first) is not int:
         return
     if not isinstance(entries, (list, tuple)):

@@ -94,7 +94,8 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
             kept = [(entry.operation, step) for entry in remaining for step in entry.steps]
             in_window = [operation for operation in operations if not window.forgets(task(claim, operation))]
             held = check_values_dropped(claim, dropped, kept, operations, in_window, held=held)
-    where, has = f" on key {shown}" if claim.keyed else "", "has" if len(tasks) == 1 else "have"
+    where = f" on key {shown}" if claim.keyed else ""
+    has = "has" if len(tasks) == 1 else "have"
     kept_ones = f"the {plural(len(tasks), 'operation')} kept{where}"
     why = ""
     if certificate["kind"] == "prices":
@@ -126,7 +127,8 @@ def _cost_and_worth(
     budget: Budget,
 ) -> tuple[int | None, int]:
     """Return the cost of the cheapest order with repetitions, if there is one, and the sum of all prices."""
-    prices, merged = _prices(certificate, tasks), MODELS[claim.model].merged
+    prices = _prices(certificate, tasks)
+    merged = MODELS[claim.model].merged
     merge = None if merged is None else merged([step for one in tasks for step in one.steps])
     return cheapest_order(tasks, held, prices, budget, merge), sum(prices.values())
 

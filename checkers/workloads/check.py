@@ -32,7 +32,8 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
     Raises:
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
-    began, keyed = time.monotonic(), keyed and not model.spans_keys
+    began = time.monotonic()
+    keyed = keyed and not model.spans_keys
     history = history.as_written() if model.as_written else history
     violations: list[Violation] = []
     claim = {"model": model.name, "keyed": keyed}
@@ -51,13 +52,16 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
             if found[anomaly.name] <= MAX_VIOLATIONS_PER_KIND:
                 violations.append(_violation(anomaly, key, keyed=keyed))
     if violations:
-        valid, reason, first = False, violations[0].summary, violations[0].evidence
+        valid = False
+        reason = violations[0].summary
+        first = violations[0].evidence
         if (total := sum(found.values())) > len(violations):
             counts = ", ".join(f"{count:,} {name}" for name, count in found.items())
             reason += f" Of {total:,} violations in all ({counts}), {len(violations)} have a witness."
         certificate = {"kind": "workload-anomaly", **claim, "anomaly": first["anomaly"], "at": first["stuck"]}
     elif not reason:
-        valid, reason = True, _summary(reports, model)
+        valid = True
+        reason = _summary(reports, model)
         certificate = {"kind": "workload-valid", **claim, "operations": len(history)}
     seconds = time.monotonic() - began
     return CheckResult(model.name, valid, METHOD, reason, violations, certificate, len(history), seconds)
@@ -66,7 +70,8 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
 def _reports(
     history: History, model: WorkloadModel, budget: Budget, *, keyed: bool
 ) -> Iterator[tuple[Any, Report]]:
-    check, scanned = load(model.checked_by), Watch(budget).over(history, "scanning the operations")
+    check = load(model.checked_by)
+    scanned = Watch(budget).over(history, "scanning the operations")
     by_name = {number for number, name in enumerate(history.functions) if name in FINAL_FUNCTIONS}
     final = {*history.final, *(index for index, f in enumerate(history.f) if f in by_name)}
     for operations in operations_by_key(history, model, scanned, keyed=keyed):

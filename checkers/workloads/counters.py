@@ -48,7 +48,8 @@ def check_final_sums(subject: Subject) -> Report:
         which = "final read" if reads else "read"
         return Report(untested=f"no {which} succeeded, so a lost add would not have been seen")
     acknowledged = sum(add.status == "ok" for add in adds)
-    anomalies, is_tested = [], False
+    anomalies = []
+    is_tested = False
     for read in finals:
         expected = _expectation(read, adds, subject.budget)
         if read.index not in subject.final and len(expected.certain) < acknowledged:
@@ -62,7 +63,8 @@ def check_final_sums(subject: Subject) -> Report:
 
 def _expectation(read: Operation, adds: Sequence[Operation], budget: Budget) -> _Expectation:
     budget.charge(len(adds))
-    certain, possible = [], []
+    certain = []
+    possible = []
     for add in adds:
         if add.status == "ok" and end_of(add) < read.invoke:
             certain.append(add)
@@ -96,7 +98,8 @@ def check_bounds(subject: Subject) -> Report:
     """Each read is between the sum acknowledged before it began and the sum attempted before it ended."""
     adds, reads = _adds_and_reads(subject)
     acknowledged = sorted((add for add in adds if add.status == "ok"), key=end_of)
-    ends, starts = [end_of(add) for add in acknowledged], [add.invoke for add in adds]
+    ends = [end_of(add) for add in acknowledged]
+    starts = [add.invoke for add in adds]
     # By number of adds: the sum of the first to be acknowledged, and of the first to begin.
     acknowledged_sums = [0, *accumulate(add.value for add in acknowledged)]
     attempted_sums = [0, *accumulate(add.value for add in adds)]

@@ -63,7 +63,8 @@ def check_g2(subject: Subject) -> Report:
 
 def check_sequential_writes(subject: Subject) -> Report:
     """A read that finds a part also finds those that were written before it, which it reads afterwards."""
-    anomalies, seeing = [], 0
+    anomalies = []
+    seeing = 0
     for read in _ok(subject, "read"):
         parts = read.result[1]
         first = next((place for place, part in enumerate(parts) if part is not None), len(parts))
@@ -80,7 +81,8 @@ def check_sequential_writes(subject: Subject) -> Report:
 
 def check_dirty_reads(subject: Subject) -> Report:
     """No read returns the value of a write that failed."""
-    attempts, reads = _attempts(subject), _ok(subject, "read")
+    attempts = _attempts(subject)
+    reads = _ok(subject, "read")
     anomalies = [
         Anomaly("aborted-read", f"{named(read)} returned {show(value)}, although {named(write)} failed", read)
         for read in reads
@@ -100,8 +102,11 @@ def check_dirty_reads(subject: Subject) -> Report:
 
 def check_comments(subject: Subject) -> Report:
     """A read that has a write also has each write that had completed before that one began."""
-    attempts, done = _attempts(subject), sorted(_ok(subject, "write"), key=end_of)
-    ends, seeing, stale = list(map(end_of, done)), 0, 0
+    attempts = _attempts(subject)
+    done = sorted(_ok(subject, "write"), key=end_of)
+    ends = list(map(end_of, done))
+    seeing = 0
+    stale = 0
     anomalies: list[Anomaly] = []
     for read in _ok(subject, "read"):
         subject.budget.charge(len(read.result))
@@ -158,7 +163,9 @@ def check_strong_reads(subject: Subject) -> Report:
 
 def check_monotonic_rows(subject: Subject) -> Report:
     """The values rise with the time stamps. No acknowledged one is missing, and no failed one is there."""
-    adds, reads, anomalies = _ok(subject, "add"), _ok(subject, "read"), []
+    adds = _ok(subject, "add")
+    reads = _ok(subject, "read")
+    anomalies = []
     rank = ranks(row["sts"] for read in reads for row in read.result)
     for read in reads:
         subject.budget.charge(len(adds))

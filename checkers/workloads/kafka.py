@@ -204,7 +204,8 @@ def _polls(operation: Operation) -> list[dict[str, Any]]:
 def _add_poll(logs: _Logs, operation: Operation, poll: dict[str, Any], positions: dict[str, _Entry]) -> None:
     for name, pairs in poll.items():
         if pairs:
-            log, shown = logs[str(name)], replace(operation, key=name, value=None, result=pairs)
+            log = logs[str(name)]
+            shown = replace(operation, key=name, value=None, result=pairs)
             entries = [_Entry(offset, value, shown) for offset, value in pairs]
             log.polled += entries
             run = [positions[log.name], *entries] if log.name in positions else entries
@@ -259,7 +260,8 @@ def _wrong_steps(log: _Log) -> Iterator[Anomaly]:
             else f"{named(before.shown)} ended at offset {before.offset}, and {named(after.shown)} continued "
             f"at offset {after.offset}"
         )
-        prefix, shown = "int-" if inside else "", [before.shown, after.shown]
+        prefix = "int-" if inside else ""
+        shown = [before.shown, after.shown]
         skipped = offsets[bisect_right(offsets, before.offset) : bisect_left(offsets, after.offset)]
         if after.offset <= before.offset:
             yield Anomaly(f"{prefix}nonmonotonic-poll", f"{step}, which does not advance", after.shown, shown)

@@ -165,7 +165,8 @@ def _wrong_end(lease: Lease) -> Anomaly | None:
 
     Such an answer is placed after the end if possible. Otherwise it delays the creation of the key.
     """
-    ttl, begun_by = lease.grant.value, lease.begun_by
+    ttl = lease.grant.value
+    begun_by = lease.begun_by
     last_alive = max(lease.alive, key=lambda operation: operation.invoke)
     renewals = [operation for operation in lease.alive if operation.f == "renew"]
     since = max([lease.grant, *renewals], key=lambda operation: operation.invoke)

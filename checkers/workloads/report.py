@@ -93,7 +93,8 @@ def unexplained(read: Operation, value: Any, attempt: Operation | None, part: An
 
     `attempt` is a failed one only if all failed. `part` is what to show of the read's result.
     """
-    shown, returned = replace(read, result=part), f"{named(read)} returned {show(value)}"
+    shown = replace(read, result=part)
+    returned = f"{named(read)} returned {show(value)}"
     if attempt is None:
         return Anomaly("unexpected-value", f"{returned}, which was never written", read, [shown])
     if attempt.status == "fail":

@@ -17,7 +17,8 @@ def check_echo(subject: Subject) -> Report:
 
     Maelstrom also counts an error or a timeout as a wrong answer. So do we, unless faults were injected.
     """
-    anomalies, answered = [], 0
+    anomalies = []
+    answered = 0
     for echo in subject.operations:
         subject.budget.spend()
         if echo.status == "ok":

@@ -50,7 +50,8 @@ def check_set(subject: Subject, *, allows_lateness: bool = True) -> Report:
     if not finals:
         untested = f"no {'final ' if reads else ''}read succeeded, so a lost element would not have been seen"
         return Report(anomalies, untested=untested)
-    final, stale = {read.index for read in finals}, set[Any]()
+    final = {read.index for read in finals}
+    stale = set[Any]()
     gaps = []
     for read, missing in _missing_elements(subject, reads, known):
         stale |= missing
@@ -99,7 +100,8 @@ def _anomalies_of_gaps(
     known: dict[Hashable, _Known],
 ) -> list[Anomaly]:
     """Tell what became of the elements that final reads lack. Losses come first."""
-    is_last, lacking = {read.index for read in last}, {read.index for read, _ in gaps}
+    is_last = {read.index for read in last}
+    lacking = {read.index for read, _ in gaps}
     has_whole_copy = not is_last <= lacking
     # For each element the read that vouches for it longest: a client's last one, or else the latest.
     holders: dict[Hashable, Operation] = {}
@@ -212,7 +214,8 @@ def _gap(
     *,
     is_one_view: bool,
 ) -> Anomaly:
-    values, proof = [each.value for each in absent], absent[0].by
+    values = [each.value for each in absent]
+    proof = absent[0].by
     how = "was returned by" if proof.f.endswith("read") else "was added by"
     count = f"{len(absent):,} of {counted(total, 'element')} {'is' if len(absent) == 1 else 'are'}"
     lacks = (

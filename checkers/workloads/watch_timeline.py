@@ -41,7 +41,8 @@ class Timeline:
     """The changes by revision, each with the write that made it. `unwritten` are those without one."""
 
     def __init__(self, subject: Subject, streams: Sequence[Stream], known: Iterable[WatchEvent]) -> None:
-        self._operations, self._streams = subject.operations, streams
+        self._operations = subject.operations
+        self._streams = streams
         attempts: dict[Hashable, list[Operation]] = defaultdict(list)
         self._unused: dict[Hashable, list[Operation]] = defaultdict(list)
         """By change: the timed-out writes that no event needs, the earliest last."""
@@ -94,7 +95,8 @@ class Timeline:
             if stream.ended is not None and (oldest := stream.ended.result["compacted"]) is not None:
                 proofs.append(_Floor(oldest - 1, stream.ended, f"had reported a compaction at {oldest}"))
             if stream.opened and stream.opened.value == 0 and stream.events and 0 not in stream.after_loss:
-                first, followed = stream.events[0].revision, followed_by(stream)
+                first = stream.events[0].revision
+                followed = followed_by(stream)
                 if place := bisect_left(followed, first, key=_revision):
                     how = f"had opened a watch that began with revision {first}"
                     proofs.append(_Floor(followed[place - 1].revision, stream.opened, how))
@@ -155,7 +157,8 @@ def _lost(delete: Operation, put: WatchEvent, floor: _Floor) -> Anomaly:
 
 
 def _unwritten(event: WatchEvent, attempts: Sequence[Operation]) -> Anomaly:
-    only, why = attempts[0] if len(attempts) == 1 else None, "which no write explains"
+    only = attempts[0] if len(attempts) == 1 else None
+    why = "which no write explains"
     if only is not None and only.status == "fail":
         why = f"although {named(only)} failed"
     elif only is not None and only.result is not None:

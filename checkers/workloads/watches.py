@@ -122,17 +122,19 @@ def _conflicts(events: Sequence[WatchEvent], known: dict[Hashable, WatchEvent]) 
 
 def _stray(stream: Stream) -> Anomaly | None:
     """Return the first event of a key that the watch doesn't follow."""
-    for event in stream.events if stream.opened is not None and stream.opened.key is not None else ():
-        if not stream.follows(event.key):
-            assert stream.opened is not None
-            sentence = f"{stream.text} follows {show(stream.opened.key)}, but delivered {event.text}"
-            return Anomaly("unexpected-event", sentence, event.source, [stream.opened, event.shown])
+    if stream.opened is not None and stream.opened.key is not None:
+        for event in stream.events:
+            if not stream.follows(event.key):
+                assert stream.opened is not None
+                sentence = f"{stream.text} follows {show(stream.opened.key)}, but delivered {event.text}"
+                return Anomaly("unexpected-event", sentence, event.source, [stream.opened, event.shown])
     return None
 
 
 def _disorder(stream: Stream) -> Anomaly | None:
     """Return the first event that lies before the start or before the previous event, or is repeated."""
-    previous, seen = None, set()
+    previous = None
+    seen = set()
     for event in stream.events:
         again = event.slot in seen
         if previous is not None and (again or event.revision < previous.revision):
@@ -153,7 +155,8 @@ def _disorder(stream: Stream) -> Anomaly | None:
 def _gap(stream: Stream, followed: Sequence[WatchEvent]) -> Anomaly | None:
     """Return the first event of an ordered stream before which a known change is missing."""
     delivered = {event.slot for event in stream.events}
-    position, previous = stream.start, None
+    position = stream.start
+    previous = None
     for place, event in enumerate(stream.events):
         if position is None or place in stream.after_loss:
             position = event.revision
@@ -161,7 +164,8 @@ def _gap(stream: Stream, followed: Sequence[WatchEvent]) -> Anomaly | None:
         missed = [change for change in followed[low:high] if change.slot not in delivered]
         if missed:
             return _missed(stream, missed, previous, event)
-        position, previous = event.revision, event
+        position = event.revision
+        previous = event
     return None
 
 
@@ -172,7 +176,8 @@ def _revision(event: WatchEvent) -> int:
 def _missed(
     stream: Stream, missed: Sequence[WatchEvent], previous: WatchEvent | None, event: WatchEvent
 ) -> Anomaly:
-    first, revisions = missed[0], [change.revision for change in missed]
+    first = missed[0]
+    revisions = [change.revision for change in missed]
     went = "began with revision" if previous is None else f"went from revision {previous.revision} to"
     which = f"revision {first.revision}:" if len(missed) == 1 else f"{some_of(revisions)}. The first is"
     if len(missed) == 1 and previous is not None and previous.revision == first.revision:
@@ -187,7 +192,8 @@ def _missed(
 
 def _refusal(stream: Stream) -> Anomaly | None:
     """Return a compaction that ended a watch although, by its own account, it kept what the watch needed."""
-    poll, needed = stream.ended, stream.reached + 1 if stream.events else stream.start
+    poll = stream.ended
+    needed = stream.reached + 1 if stream.events else stream.start
     if poll is None or needed is None or (oldest := poll.result["compacted"]) is None or oldest > needed:
         return None
     sentence = (

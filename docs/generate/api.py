@@ -62,7 +62,8 @@ def _file(module: str) -> str:
 
 def _module(name: str) -> str:
     module = importlib.import_module(name)
-    sections, constants = [], []
+    sections = []
+    constants = []
     for each in sorted(module.__all__, key=str.lower):
         value = getattr(module, each)
         if not (inspect.isclass(value) or inspect.isroutine(value)) or not _is_ours(value):
@@ -126,7 +127,8 @@ def _definition(value: Any) -> list[str]:
 
 
 def _public_body(value: type) -> list[ast.stmt]:
-    tree, text = definition(value), source_file(value.__module__).read_text(encoding="utf-8")
+    tree = definition(value)
+    text = source_file(value.__module__).read_text(encoding="utf-8")
     internal = INTERNAL.search(text)
     last = text.count("\n", 0, internal.start()) if internal else 0
     return [each for each in tree.body if not tree.lineno < last < each.lineno]

@@ -72,7 +72,8 @@ def _built_in(kind: str, found_as: str = "") -> dict[str, Any]:
 
 
 def _systems() -> str:
-    systems, sections = _built_in("systems"), []
+    systems = _built_in("systems")
+    sections = []
     for name, system in systems.items():
         home = system.__module__.removesuffix(".system")
         sections += [
@@ -170,7 +171,8 @@ def _runs_as_table(runs: re.Match[str]) -> str:
 
 
 def _workloads() -> str:
-    workloads, sections = _built_in("workloads"), []
+    workloads = _built_in("workloads")
+    sections = []
     for name, workload in workloads.items():
         facts = {
             "operations": code((*workload.functions, *workload.other_functions)),
@@ -215,7 +217,8 @@ def _defaults(options: dict[str, Any]) -> str:
 
 
 def _faults() -> str:
-    of_servers, sections = faults_of_servers(None), []
+    of_servers = faults_of_servers(None)
+    sections = []
     for name, fault in sorted((_built_in("faults") | of_servers).items()):
         notes = [f"Parameters: {_defaults(parameters(fault))}."] if parameters(fault) else []
         if name in of_servers:

@@ -32,7 +32,8 @@ PART = re.compile(
     r"|<!-- picture of (?P<source>\S+)(?: after (?P<commands>[^\n]+))? -->\n!\[[^]]*\]\((?P<picture>[^)]+)\)",
     re.DOTALL,
 )
-DATE, SHOWN_DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d"), "2026-12-31T09-30-00"
+DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d")
+SHOWN_DATE = "2026-12-31T09-30-00"
 VERDICTS = ("VALID", "INVALID", "UNKNOWN", "HOLDS")
 
 
@@ -97,7 +98,9 @@ def updated(page: Path, *, real: bool = False, pictures: bool = False) -> str:
 
 
 def _session(part: re.Match[str], folder: Path, page: Path) -> str:
-    comment, session, said = part["comment"] or "", "", []
+    comment = part["comment"] or ""
+    session = ""
+    said = []
     for command, shown in steps(part["text"]):
         done = type_in(command, folder)
         output = DATE.sub(SHOWN_DATE, done.stdout.replace(f"{folder}/", ""))
@@ -117,7 +120,8 @@ def _shortened(output: str, comment: str) -> str:
     shown = re.search(r"show (\d+)(?:-(\d+))?", comment)
     if shown is None or not output:
         return output
-    first, last = int(shown[1]), int(shown[2] or shown[1])
+    first = int(shown[1])
+    last = int(shown[2] or shown[1])
     paragraphs = output.rstrip("\n").split("\n\n")
     kept = "\n\n".join(paragraphs[first - 1 : last])
     return "...\n" * (first > 1) + f"{kept}\n" + "...\n" * (last < len(paragraphs))

@@ -52,7 +52,8 @@ class Actions:
 
     def begin(self, command: dict[str, Any]) -> None:  # noqa: C901  a case for each action
         """Begin the action of a `do` command; `done` follows, now or later."""
-        ticket, node = command["ticket"], self._supervisor.nodes.get(command.get("node", ""))
+        ticket = command["ticket"]
+        node = self._supervisor.nodes.get(command.get("node", ""))
         done = partial(self._done, ticket)
         server = cast("ServerProcess", node)  # the controller sends the actions that use it to servers only
         match command["action"]:

@@ -110,8 +110,9 @@ def build_archive(
             if path.suffix == ".py":
                 contents[f"{name}c"] = compiled_module(path, contents[name])
     contents[f"{EXTENSIONS}/__init__.py"] = b"" if extra is None else _imports(extra)
-    for root in () if extra is None else (extra, *siblings):
-        contents |= _user_files(root)
+    if extra is not None:
+        for root in (extra, *siblings):
+            contents |= _user_files(root)
     with target.open("wb") as file:
         file.write(b"#!/usr/bin/env python3\n")
         with zipfile.ZipFile(file, "w") as archive:

@@ -65,7 +65,8 @@ class Children:
     """Watches the nodes of one supervisor. `tell` writes to the controller."""
 
     def __init__(self, loop: Loop, tell: Callable[[dict[str, Any]], None]) -> None:
-        self._loop, self._tell = loop, tell
+        self._loop = loop
+        self._tell = tell
         self._families: dict[str, _Family] = {}
         self._events: ProcessEvents | None = None
         with suppress(OSError):
@@ -90,12 +91,14 @@ class Children:
         self._loop.after(LOOK_SECONDS, self._look)
 
     def _read_events(self) -> None:
-        for event in self._events.read() if self._events else ():
-            for family in self._families.values():
-                family.take(event)
+        if self._events:
+            for event in self._events.read():
+                for family in self._families.values():
+                    family.take(event)
 
     def _report(self, family: _Family) -> None:
-        node, program = family.node, family.node.program_pid(family.incarnation)
+        node = family.node
+        program = family.node.program_pid(family.incarnation)
         is_blind = self._events is None or self._events.has_gaps
         if is_blind and not family.is_hidden and program and process_tree.has_had_children(program):
             family.is_hidden = True

@@ -38,7 +38,8 @@ _OF_A_STACK = re.compile(
     re.IGNORECASE,
 )
 """Frames, their headings, and lines without a word."""
-_FATAL, _TIME = re.compile(r"\b(CRITICAL|FATAL)\b"), re.compile(r"\S.{0,20}\d\d:\d\d:\d\d")
+_FATAL = re.compile(r"\b(CRITICAL|FATAL)\b")
+_TIME = re.compile(r"\S.{0,20}\d\d:\d\d:\d\d")
 _GROUP_FRAME = re.compile(r"^ +(\+-.*-$\n?|\| )", re.MULTILINE)
 _ERLANG_LOG = re.compile(r"\S+ \S+ \[error\] <[\d.]+> (.*)")
 _ADVICE = re.compile(r"\b(HINT|DETAIL):  ")

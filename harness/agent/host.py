@@ -165,7 +165,8 @@ class HostAgent(Supervisor):
 def identity(folder: Path) -> tuple[str, str]:
     """Return what identifies a host under any name (its boot and network), and the folder of our files."""
     with suppress(OSError):
-        network, place = Path("/proc/self/ns/net").stat(), folder.stat()
+        network = Path("/proc/self/ns/net").stat()
+        place = folder.stat()
         boot = Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
         return f"{boot}/{network.st_ino}", f"{place.st_dev}-{place.st_ino}"
     return socket.gethostname(), str(folder)

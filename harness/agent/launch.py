@@ -120,9 +120,10 @@ class Site:
     def origin_of(self, path: str) -> str | None:
         """Return the controller's path of an uploaded file, or None for one of the host's own."""
         places = {place: folder for folder in self.mounted for place in (folder, os.path.realpath(folder))}
-        for place, origin in ({self.bundle: ""} | places).items() if self.bundle else ():
-            if path.startswith(f"{place}/"):
-                return origin + path.removeprefix(place)
+        if self.bundle:
+            for place, origin in ({self.bundle: ""} | places).items():
+                if path.startswith(f"{place}/"):
+                    return origin + path.removeprefix(place)
         return None
 
     def environment(self, role: str) -> dict[str, str]:

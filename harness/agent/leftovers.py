@@ -65,7 +65,8 @@ KILL_TIMEOUT_SECONDS = 5.0
 
 def processes_of(run: Path) -> Iterator[int]:
     """Yield the processes of a run, without this one and its parent."""
-    mark, archive = os.fsencode(f"{MARK}={run}"), os.fsencode(run / "agent.pyz")
+    mark = os.fsencode(f"{MARK}={run}")
+    archive = os.fsencode(run / "agent.pyz")
     pids = {int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdecimal()}
     for pid in sorted(pids - {os.getpid(), os.getppid()}):
         # The environment of a process in another user namespace can't be read, but its arguments can.
@@ -110,7 +111,8 @@ def undo(run: Path) -> None:
 
 def _end_fault(run: Path, order: Path) -> None:
     command = [sys.executable, "-I", "-S", str(run / "agent.pyz"), "launch"]
-    pipe, mount = subprocess.PIPE, partial(mount_again, run)
+    pipe = subprocess.PIPE
+    mount = partial(mount_again, run)
     with (
         suppress(OSError),
         subprocess.Popen(command, stdin=pipe, stdout=pipe, bufsize=0, preexec_fn=mount) as launcher,  # noqa: S603, PLW1509  our own archive, from a process with one thread
@@ -139,7 +141,8 @@ def clean(run: Path) -> dict[str, list[str]]:
 def _clean_folder(folder: Path, run: Path, report: dict[str, list[str]]) -> None:
     for other_run in sorted(folder.glob(f"{RUN}*")):
         if other_run.is_dir() and other_run != run:
-            mode, name = owner_of(other_run), other_run.name.removeprefix(RUN)
+            mode = owner_of(other_run)
+            name = other_run.name.removeprefix(RUN)
             if mode is None:
                 report["cleaned"].append(name)
                 undo(other_run)
@@ -167,10 +170,11 @@ def forget(folder: Path, *, with_uploads: bool = False) -> None:
     """Delete the archive that the next run would find, and an empty folder, unless a run is going on."""
     with suppress(OSError), lock(folder):  # another one may have done it
         if not any(folder.glob(f"{RUN}*")):
-            for upload in (folder / CACHE, *brought_pythons(folder)) if with_uploads else ():
-                remove(upload)
-                with suppress(OSError):
-                    upload.parent.rmdir()  # if it was made for a Python
+            if with_uploads:
+                for upload in (folder / CACHE, *brought_pythons(folder)):
+                    remove(upload)
+                    with suppress(OSError):
+                        upload.parent.rmdir()  # if it was made for a Python
             for file in (*folder.glob(f"{ARCHIVE}*"), folder / LOCK):
                 file.unlink()
             folder.rmdir()

@@ -24,7 +24,8 @@ class Load(NamedTuple):
 
 
 def measure_load() -> Load:
-    began, worked = time.monotonic(), time.thread_time()
+    began = time.monotonic()
+    worked = time.thread_time()
     while (passed := time.monotonic() - began) < SPIN_SECONDS:
         pass
     return Load((time.thread_time() - worked) / passed, _pressure("memory"), _pressure("io"))

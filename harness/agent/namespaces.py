@@ -33,7 +33,8 @@ def become_root() -> None:
 
 def become(user: int, group: int) -> None:
     """Move this process, which has one thread, into a user namespace where it has these ids."""
-    users, groups = f"{user} {os.getuid()} 1", f"{group} {os.getgid()} 1"
+    users = f"{user} {os.getuid()} 1"
+    groups = f"{group} {os.getgid()} 1"
     leave(USERS)
     for name, text in (("setgroups", "deny"), ("uid_map", users), ("gid_map", groups)):
         Path("/proc/self", name).write_text(text, encoding="ascii")

@@ -34,7 +34,9 @@ def compressed(path: Path) -> Iterator[bytes]:
 
 def data_files(folder: Path) -> Iterator[tuple[str, list[bytes]]]:
     """Yield the name and the pieces of each whole file that fits the limits, the smallest first."""
-    room, room_to_send, left_out = MAX_BYTES, MAX_COMPRESSED_BYTES, []
+    room = MAX_BYTES
+    room_to_send = MAX_COMPRESSED_BYTES
+    left_out = []
     for size, path in _by_size(folder):
         room -= size
         pieces = _within(path, room_to_send) if room >= 0 else None
@@ -49,7 +51,8 @@ def data_files(folder: Path) -> Iterator[tuple[str, list[bytes]]]:
 
 def copy_data(folder: Path, target: Path) -> None:
     """Copy each whole file that fits `MAX_BYTES` into a node's folder of the run, and list the others."""
-    room, left_out = MAX_BYTES, []
+    room = MAX_BYTES
+    left_out = []
     for size, path in _by_size(folder):
         room -= size
         if room < 0 or not _copy_with_holes(path, target / DATA / path.relative_to(folder)):

@@ -224,9 +224,11 @@ class NodeProcess:
 
     def account_of(self, incarnation: Incarnation, status: int) -> tuple[str, str, str]:
         """Return how an incarnation ended, the end of its log, and any cause outside it and the harness."""
-        log, code = self.log_end(incarnation), os.waitstatus_to_exitcode(status)
+        log = self.log_end(incarnation)
+        code = os.waitstatus_to_exitcode(status)
         number = -code if code < 0 else code - 128  # a node that is asked to end exits with 128 + the signal
-        how, cause = incarnation.failure.removesuffix(".") or describe_status(status), ""
+        how = incarnation.failure.removesuffix(".") or describe_status(status)
+        cause = ""
         if incarnation.failure:
             cause = f"{self.name} stopped because of an error {HERE}: {incarnation.failure}"
         elif not incarnation.raised and number in EXTERNAL_SIGNAL_CAUSES:

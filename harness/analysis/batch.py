@@ -121,12 +121,15 @@ def check_batch(
 
     `waiting` is called with the number of verdicts so far whenever none has come for some seconds.
     """
-    job, paths = _Checks(batch, options, watch, certificates), batch.paths
-    done, serial_left = 0, SERIAL_SECONDS if sum(map(_size, paths)) < PARALLEL_MIN_BYTES else 0
+    job = _Checks(batch, options, watch, certificates)
+    paths = batch.paths
+    done = 0
+    serial_left = SERIAL_SECONDS if sum(map(_size, paths)) < PARALLEL_MIN_BYTES else 0
     while done < len(paths) and (serial_left > 0 or done == len(paths) - 1):
         began = monotonic()
         checked = job.check(done)
-        done, serial_left = done + 1, serial_left - (monotonic() - began)
+        done = done + 1
+        serial_left = serial_left - (monotonic() - began)
         yield checked
     if done == len(paths):
         return

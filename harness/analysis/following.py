@@ -84,7 +84,9 @@ class _Following:
 
     def __init__(self, path: Path, options: CheckOptions, check: Check) -> None:
         self._check_head = check
-        self._path, self._options, self._initial = path, options, _initial(options)
+        self._path = path
+        self._options = options
+        self._initial = _initial(options)
         self._stream: Stream | None = None
         self._model = ""
         self._head: list[dict[str, Any]] = []
@@ -133,7 +135,8 @@ class _Following:
 
     def _until_violation(self) -> Violation | None:
         """Read and check until there is a violation or the input ends."""
-        due, looked_at = monotonic(), 0
+        due = monotonic()
+        looked_at = 0
         try:
             for lines in self._lines():
                 # The head is checked separately, so that a violation in it is judged as `check` would.
@@ -144,7 +147,8 @@ class _Following:
                     if self._count > looked_at and (is_due or self._count == HEAD_LINES):
                         if (violation := self._look()) is not None:
                             return violation
-                        due, looked_at = monotonic() + CHECK_INTERVAL_SECONDS, self._count
+                        due = monotonic() + CHECK_INTERVAL_SECONDS
+                        looked_at = self._count
         except KeyboardInterrupt:
             pass
         return self._look()
@@ -163,7 +167,8 @@ class _Following:
 
     def _note_time(self, line: dict[str, Any]) -> None:
         """Detect an operation that ended before the start of one on an earlier line."""
-        time, process = line.get("time"), line.get("process")
+        time = line.get("time")
+        process = line.get("process")
         if isinstance(time, int | float) and isinstance(process, int):
             if line.get("type") == "invoke":
                 self._latest_before[process], self._latest = self._latest, max(self._latest, time)
@@ -186,7 +191,8 @@ class _Following:
 
     def _lines(self) -> Iterator[list[dict[str, Any]]]:
         """Yield batches of new lines, possibly empty, until the input ends."""
-        number, rest = 0, b""
+        number = 0
+        rest = b""
         with self._path.open("rb", buffering=0) as file:
             grows = stat.S_ISREG(self._path.stat().st_mode)
             while True:

@@ -109,7 +109,8 @@ def read_source(source: HistorySource, options: CheckOptions) -> History:
     """Read a history. The options' interpretations are not yet applied."""
     if isinstance(source, History):
         return source
-    names, data_types = names_in(options), _data_types(options)
+    names = names_in(options)
+    data_types = _data_types(options)
     if not isinstance(source, str | os.PathLike):
         return read_entries(source, keyed=options.keyed, names=names, data_types=data_types)
     path = Path(source)
@@ -135,7 +136,8 @@ def refuse_unused_options(history: History, options: CheckOptions) -> None:
 
     `load` does not call this, since a certificate of an earlier release may record such an option.
     """
-    names, unused = names_in(options), list[tuple[str, str]]()
+    names = names_in(options)
+    unused = list[tuple[str, str]]()
     if history.log is not None:
         unused = [
             (choice.flags, reason)
@@ -201,6 +203,7 @@ def _refuse_missing_keys(history: History) -> None:
 
 
 def _placed(history: History, index: int) -> str:
-    position, name = history.invoke[index], history.functions[history.f[index]]
+    position = history.invoke[index]
+    name = history.functions[history.f[index]]
     place = f"position {position}" if history.lines is None else f"line {history.lines[position]}"
     return f"{name} of {place}"

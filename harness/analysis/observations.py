@@ -102,7 +102,8 @@ def _reads_of_the_past(history: History) -> str:
     """Return a remark on the reads of an older revision, which the model of etcd can't compare."""
     count = 0
     for operation in (operation for operation in history if operation.status == "ok"):
-        asked, now = operation.value, (operation.result or {}).get("revision")
+        asked = operation.value
+        now = (operation.result or {}).get("revision")
         actions = [*asked.get("success", ()), *asked.get("failure", ()), {operation.f: asked}]
         count += any(action.get("range", {}).get("revision", 0) not in (0, now) for action in actions)
     reads = "1 read" if count == 1 else f"{count:,} reads"
@@ -135,7 +136,8 @@ def _never_succeeded(history: History) -> str:
 
 
 def _observes(history: History, index: int) -> bool:
-    value, result = history.values[index], history.results[index]
+    value = history.values[index]
+    result = history.results[index]
     if is_transaction(value):
         return any(action[0] in READ_ACTIONS for action in value)
     if history.functions[history.f[index]] in BLIND_WRITES:
@@ -144,7 +146,8 @@ def _observes(history: History, index: int) -> bool:
 
 
 def _changes(history: History, index: int) -> bool:
-    value, name = history.values[index], history.functions[history.f[index]]
+    value = history.values[index]
+    name = history.functions[history.f[index]]
     if is_transaction(value):
         return any(action[0] not in READ_ACTIONS for action in value)
     return name in BLIND_WRITES or name == "cas"
@@ -152,7 +155,8 @@ def _changes(history: History, index: int) -> bool:
 
 def _reads_only_other_keys(history: History) -> bool:
     """Return whether there are writes, and no read could have observed one because its key is another."""
-    written, read = set[Any](), set[Any]()
+    written = set[Any]()
+    read = set[Any]()
     accesses: list[tuple[Any, bool]]
     for index, (key, status) in enumerate(zip(history.key, history.status, strict=True)):
         value = history.values[index]

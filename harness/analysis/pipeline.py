@@ -92,7 +92,8 @@ def check(
         HistoryError: the source is not a history.
         UsageError: an option is wrong, or the history does not fit the model.
     """
-    asked, path = CheckOptions.of(model, **options), path_of(source)
+    asked = CheckOptions.of(model, **options)
+    path = path_of(source)
     targets = {"certificate": certificate, "witness": witness, "dot": dot, "junit": junit}
     if (follow or remember) and path is None:
         raise UsageError(f"`{'follow' if follow else 'remember'}` needs the path of a file.")
@@ -162,7 +163,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         result = undecided(history, why, options.method, monotonic() - began)
         return conclude([result], operations=len(history), remarks=history.notes, history=history)
     converted, history, stated = history, history_for(model, history), options
-    case, defaults = HistoryToDecide(history, model, options, budget), list[str]()
+    case = HistoryToDecide(history, model, options, budget)
+    defaults = list[str]()
     if not of_run:
         case, defaults = _with_defaults(case)
     history, options = case.history, case.options
@@ -220,7 +222,8 @@ def case_of(history: History, options: CheckOptions, budget: Budget) -> HistoryT
 def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> CheckResult:
     """Decide one case, try the other interpretations of its file, and append any remarks."""
     history, model = case.history, case.model
-    result, new_remarks = decide(case), list[str]()
+    result = decide(case)
+    new_remarks = list[str]()
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
         result, new_remarks = require_observations(result, history, model)
     if result.valid is True:
@@ -246,7 +249,8 @@ def _with_defaults(case: HistoryToDecide) -> tuple[HistoryToDecide, list[str]]:
         return _with_empty_strings(case)
     from splitbrain.histories.outer_fields import initial_values
 
-    stated, remarks = initial_values(case.history), list[str]()
+    stated = initial_values(case.history)
+    remarks = list[str]()
     if all(key is not None for key, _ in stated):
         case, remarks = _with_empty_strings(case)
     if not stated:

@@ -57,7 +57,8 @@ class OneRun:
     """Withholds the verdicts on single files if the files look like parts of one run."""
 
     def __init__(self, batch: Batch, options: CheckOptions) -> None:
-        self._batch, self._options = batch, options
+        self._batch = batch
+        self._options = options
 
     def doubting(self, verdict: Verdict) -> Verdict:
         """Return the verdict on one file, or an unknown one with the advice to check all together."""

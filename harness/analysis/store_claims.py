@@ -32,7 +32,8 @@ WORST_FIRST = (False, "unknown", True)
 
 def check_claims(case: HistoryToDecide, check: Callable[[HistoryToDecide], CheckResult]) -> list[CheckResult]:
     """Run `check` on everything that the history's store names. The worst result comes first."""
-    tested, options = case.history.tested, case.options
+    tested = case.history.tested
+    options = case.options
     assert tested is not None
     if tested.assume and isinstance(case.model, RwRegister):
         case = _assuming(case, tested.assume)

@@ -53,7 +53,9 @@ class NodeClients(Clients):
         """The ticket and the deadline of each administrative request, by its session."""
 
     def open(self, cluster: ProcessCluster) -> None:
-        self._cluster, self._clock, self._probes = cluster, cluster.clock, cluster.probes
+        self._cluster = cluster
+        self._clock = cluster.clock
+        self._probes = cluster.probes
         self._requests = {node: LinkState(CLIENTS, node, cluster.seed) for node in cluster.nodes}
         self._replies = {node: LinkState(node, CLIENTS, cluster.seed) for node in cluster.nodes}
         links = [*self._requests.values(), *self._replies.values()]

@@ -117,12 +117,15 @@ class ProcessCluster:
         clock: Callable[[], int] = time.monotonic_ns,
     ) -> None:
         check_setup_factor()
-        self.placement, self.clients = placement, setup.clients
+        self.placement = placement
+        self.clients = setup.clients
         self.launches: Mapping[str, Launch] = {
             node: {**launch, "startup": stretched(launch["startup"])}
             for node, launch in setup.launches.items()
         }
-        self.directory, self.seed, self.clock = directory, seed, clock
+        self.directory = directory
+        self.seed = seed
+        self.clock = clock
         self.nodes: Sequence[str] = tuple(self.launches)
         self.startup = max(launch["startup"] for launch in self.launches.values())
         self.origin = clock()
@@ -146,7 +149,8 @@ class ProcessCluster:
         self.skipper = parts.Skipper(self.launches) if skippable else None
         self.skips: list[Skip] = []
         self.programs: list[ServerProgram] = []
-        self._setup, self.needs = setup, sorted({*needs, IDLE_TIME} if skippable else needs)
+        self._setup = setup
+        self.needs = sorted({*needs, IDLE_TIME} if skippable else needs)
         self._came_up: set[str] = set()
         self._failure: Exception | None = None
         """Why an agent has given up."""
@@ -204,7 +208,8 @@ class ProcessCluster:
             roles[launch["role"]].add(node)
         waiting = {node: launch["after"] for node, launch in self.launches.items() if launch.get("after")}
         serving: Collection[str] = ()
-        deadline, are_linked = self._start_deadline(), False
+        deadline = self._start_deadline()
+        are_linked = False
         while len(serving) < len(roles):
             self.turn(0.05)
             self._check_start()
@@ -357,7 +362,8 @@ class ProcessCluster:
                 self.orders.lost(host)
 
     def _probe(self, ticket: int, probe: Probe) -> None:
-        ends, placement = (probe.source, probe.destination), self.placement
+        ends = (probe.source, probe.destination)
+        placement = self.placement
         source, destination = (placement.homes[node] for node in ends)
         self.probes.begin(ticket, ends, probe.within, placement.lag(source, destination))
         if source in placement.agents:
@@ -465,7 +471,8 @@ class ProcessCluster:
         """Record the first reason why an agent can't start its nodes, or has aborted the run."""
         if self._failure is not None:
             return
-        sentence, blame = what["sentence"], what.get("blame")
+        sentence = what["sentence"]
+        blame = what.get("blame")
         if blame is None:
             last = " | ".join(line.strip()[:200] for line in what["log"].splitlines()[-ABORT_LOG_LINES:])
             sentence += f" Its standard error ends with `{last}`." if last else ""
@@ -478,7 +485,8 @@ class ProcessCluster:
             can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
             advice = f"Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
             refusal = self._failure = UnavailableFaultError(f"{sentence} {advice}")
-            refusal.lacks, refusal.why = tuple(what.get("lacks", ())), sentence
+            refusal.lacks = tuple(what.get("lacks", ()))
+            refusal.why = sentence
             return
         self._failure = (HarnessError if blame == "harness" else UsageError)(sentence)
 

@@ -21,7 +21,8 @@ LINK_SECONDS = 10.0
 
 def await_links(cluster: ProcessCluster) -> None:
     """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked."""
-    addresses, events = cluster.placement.addresses, cluster.events
+    addresses = cluster.placement.addresses
+    events = cluster.events
     deadline = cluster.clock() + round(stretched(LINK_SECONDS) * SECOND)
     clients = {
         node: connect(cluster.selector, address, lambda _data: None, lambda: None)

@@ -60,7 +60,9 @@ class Absences:
     """The absences of a campaign. It waits up to `seconds` for each, and `tell` gets the news."""
 
     def __init__(self, campaign: Path, seconds: float, tell: Callable[[str], object]) -> None:
-        self._file, self._seconds, self._tell = campaign / FILE, seconds, tell
+        self._file = campaign / FILE
+        self._seconds = seconds
+        self._tell = tell
         self._absences = read_absences(campaign)
         self._waiting_since: dict[str, float] = {}
         self._losses: Counter[int] = Counter()
@@ -92,7 +94,8 @@ class Absences:
 
     def saw(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
         """Record that of some hosts, only those in `away` could not be used, and why."""
-        now, lasting = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC", self._open()
+        now = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
+        lasting = self._open()
         back = [each for host, each in lasting.items() if host in hosts and host not in away]
         for absence in back:
             absence.until = now

@@ -53,7 +53,8 @@ def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) ->
     ]
     if not pairs:
         return []
-    baseline, measured = read_baseline(campaign.baseline), _measured(campaign, runs)
+    baseline = read_baseline(campaign.baseline)
+    measured = _measured(campaign, runs)
     enough = len(pairs) / campaign.plan.false_alarms
     return [
         _judge(campaign.tests[place], bound, measured[place, bound.measurement], baseline, enough)
@@ -73,7 +74,9 @@ def _judge(
         told = f"was missed in {sum(missed)} of {len(missed)} runs"
         seems_kept = bool(missed) and sum(missed) <= ALLOWED_MISS_SHARE * len(missed)
     elif len(before) < MIN_BASELINE_RUNS:
-        evidence, told, seems_kept = 0.0, "has no earlier campaign to be compared with yet", False
+        evidence = 0.0
+        told = "has no earlier campaign to be compared with yet"
+        seems_kept = False
     else:
         evidence = evidence_of_change(bound, before, measured, Random(0))
         now = "nothing" if middle is None else f"{middle:,.4g}"

@@ -54,12 +54,14 @@ def read_bound(text: str) -> Bound:
     if found := SHARE.match(text):
         name, comparison, share = found.groups()
         parse_requirements(f"{name}{comparison}1")  # validates the name of the measurement
-        at_least, limit = comparison == ">=", float(share) / 100
+        at_least = comparison == ">="
+        limit = float(share) / 100
         if not limit:
             raise UsageError(f"The bound {text.strip()!r} is 0% of the baseline; give a larger percentage.")
         return Bound(text.strip(), name.replace("-", "_"), at_least, limit, relative=True)
     (asked,) = parse_requirements(text)
-    name, at_least = asked.measurement.replace("-", "_"), asked.comparison.startswith(">")
+    name = asked.measurement.replace("-", "_")
+    at_least = asked.comparison.startswith(">")
     return Bound(asked.text, name, at_least, asked.bound, relative=False)
 
 
@@ -77,7 +79,8 @@ def evidence_of_misses(missed: Sequence[bool]) -> float:
         ALLOWED_MISS_SHARE + (1 - ALLOWED_MISS_SHARE) * (step + 0.5) / GRID_POINTS
         for step in range(GRID_POINTS)
     ]
-    stakes, most = [1.0 / GRID_POINTS] * GRID_POINTS, 1.0
+    stakes = [1.0 / GRID_POINTS] * GRID_POINTS
+    most = 1.0
     for miss in missed:
         stakes = [
             stake * (share / ALLOWED_MISS_SHARE if miss else (1 - share) / (1 - ALLOWED_MISS_SHARE))
@@ -97,7 +100,8 @@ def evidence_of_change(
     worse = 1.0 if bound.at_least else -1.0
     before = [worse * each * bound.limit for each in baseline]
     exponents = [(step + 0.5) / GRID_POINTS for step in range(GRID_POINTS)]
-    stakes, most = [1.0 / GRID_POINTS] * GRID_POINTS, 1.0
+    stakes = [1.0 / GRID_POINTS] * GRID_POINTS
+    most = 1.0
     for value in measured:
         new = float("-inf") if value is None else worse * value
         below = sum(each < new for each in before)

@@ -74,10 +74,11 @@ def commits_since_campaign(before: Path | None, systems: Iterable[str]) -> dict[
 def _sources(system: type) -> Iterator[tuple[Path, Path]]:
     """Yield the user's source files of a system, each after its path from the folder that holds them."""
     file = Path(source_of(system))
-    for root in roots_of(file) if file.is_file() and not is_ours(system) else ():
-        for each in code_files(root):
-            if each.suffix in (".py", ".toml"):
-                yield each.relative_to(root.parent), each
+    if file.is_file() and not is_ours(system):
+        for root in roots_of(file):
+            for each in code_files(root):
+                if each.suffix in (".py", ".toml"):
+                    yield each.relative_to(root.parent), each
 
 
 def _difference(then: Path, now: Path) -> Iterator[str]:

@@ -88,8 +88,11 @@ class DaskCluster:
             raise UsageError("`--cluster` needs Dask: pip install distributed.") from error
         for name in DASK_LOGS:
             logging.getLogger(name).setLevel(logging.CRITICAL + 1)
-        self._runs, self._address, self._code = runs, address, code_of(runs.tests)
-        self._wait, self._tell = wait, tell
+        self._runs = runs
+        self._address = address
+        self._code = code_of(runs.tests)
+        self._wait = wait
+        self._tell = tell
         self._client: Client | None = None
         self._slices: list[_SliceTask] = []
         self._lost_slices: Counter[int] = Counter()
@@ -103,11 +106,13 @@ class DaskCluster:
             raise UsageError(
                 f"There is no Dask cluster with workers at {address}: {why} within {FIRST_WORKER_SECONDS} s."
             )
-        self.cores, self.machines = len(workers), len(_one_a_host(workers))
+        self.cores = len(workers)
+        self.machines = len(_one_a_host(workers))
 
     def simulated(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield simulated runs as they end. Raises ClusterLostError."""
-        rest, again = iter(numbers), deque[int]()
+        rest = iter(numbers)
+        again = deque[int]()
         lost: Counter[int] = Counter()
         busy: dict[str, tuple[_Task, list[int]]] = {}
         while True:
@@ -223,7 +228,8 @@ class DaskCluster:
         """Return the run, after extracting its directory on this machine if it is kept."""
         if done.run.where is None:
             return done.run
-        there, folder = Path(done.run.where), self._runs.scratch(done.run.number)
+        there = Path(done.run.where)
+        folder = self._runs.scratch(done.run.number)
         with zipfile.ZipFile(io.BytesIO(done.files)) as packed:
             packed.extractall(folder)
         here = folder / there.parent.name / there.name
@@ -266,7 +272,8 @@ class _Task:
         self, client: Client | None, worker: str, work: Callable[..., list[Done]], *arguments: object
     ) -> None:
         assert client is not None
-        self.client, self.worker = client, worker
+        self.client = client
+        self.worker = worker
         self.future: Future[list[Done]] | None = None
         try:
             self.future = client.submit(work, *arguments, workers=[worker], pure=False)
@@ -301,7 +308,9 @@ class _SliceTask(_Task):
     """A slice on a worker. Its runs are fetched as they end, so that a lost worker takes none along."""
 
     def __init__(self, client: Client | None, worker: str, runs: Runs, code: str, piece: Slice) -> None:
-        self.piece, self.fetched, self._ticket = piece, 0, uuid4().hex
+        self.piece = piece
+        self.fetched = 0
+        self._ticket = uuid4().hex
         super().__init__(client, worker, run_slice, runs, code, piece, self._ticket)
 
     def new_runs(self) -> list[Done]:

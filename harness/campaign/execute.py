@@ -82,9 +82,11 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     plan, tests = read_plan(path)
     systems = {test.system: registry.find("systems", test.system).value for test in tests}
     revisions = {name: revision_of(system) for name, system in systems.items()}
-    text, remark = load_text(path, "The campaign file"), ""
+    text = load_text(path, "The campaign file")
+    remark = ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
-    last, file = last_campaign_of(path, text, store), path_from_store(path, store)
+    last = last_campaign_of(path, text, store)
+    file = path_from_store(path, store)
     if last is not None:
         record = read_record(last)
         # Systems are named by their absolute paths, which differ between the checkouts of a job.
@@ -146,7 +148,9 @@ def conduct(
         UsageError: its folder can't be written, or another process is running it.
         UndecidedError: the disk is full.
     """
-    record, folder, totals = campaign.record, campaign.folder, totals or Totals(campaign)
+    record = campaign.record
+    folder = campaign.folder
+    totals = totals or Totals(campaign)
     with CampaignJournal(folder) as journal:
         if not campaign.goes_on:
             _begin(campaign)
@@ -176,7 +180,8 @@ def conduct(
             except KeyboardInterrupt:
                 schedule.stopped = True
             except (ClusterLostError, HostLostError) as error:
-                schedule.stopped, schedule.why_stopped = True, str(error)
+                schedule.stopped = True
+                schedule.why_stopped = str(error)
         rescue(folder, campaign.store, journal)
     return schedule
 
@@ -193,7 +198,8 @@ def _begin(campaign: Campaign) -> None:
 
 def _replay_findings(campaign: Campaign, absences: Absences, tell: Callable[[str], object]) -> None:
     """Replay the findings of earlier nights. Raises HostLostError if a host stays away."""
-    waiting, tried = due_retests(campaign), Tried()
+    waiting = due_retests(campaign)
+    tried = Tried()
     while waiting:
         due = waiting[0]
         try:

@@ -41,7 +41,8 @@ class JournalFile:
     """
 
     def __init__(self, path: Path, tag: str, value: object) -> None:
-        self._path, self._header = path, {tag: value}
+        self._path = path
+        self._header = {tag: value}
         with writing(path):
             path.parent.mkdir(parents=True, exist_ok=True)
             self._file = os.open(path, os.O_CREAT | os.O_RDWR | os.O_APPEND, 0o644)

@@ -72,12 +72,9 @@ def _read_durations(document: dict[str, Any]) -> None:
     """Replace durations such as "5m" by numbers. Any other text stays, and is refused with its place."""
     entries = document.get("tests")
     places = [(document, "hours", 3600), (document, "shrink", 1)]
-    places += [
-        (each, key, 1)
-        for key in ("time-limit", "recovery")
-        for each in (entries if isinstance(entries, list) else ())
-        if isinstance(each, dict)
-    ]
+    if isinstance(entries, list):
+        tables = [entry for entry in entries if isinstance(entry, dict)]
+        places += [(table, key, 1) for key in ("time-limit", "recovery") for table in tables]
     for table, key, unit in places:
         text = table.get(key)
         if isinstance(text, str) and not text[-1:].isdigit() and (seconds := seconds_in(text)) is not None:
@@ -88,7 +85,9 @@ class _Reader:
     """Turns the entries of a plan into tests, and reports errors with their position in the text."""
 
     def __init__(self, path: Path, text: str, document: Mapping[str, Any]) -> None:
-        self._path, self._text, self._document = path, text, document
+        self._path = path
+        self._text = text
+        self._document = document
 
     def mistake(self, sentence: str, at: tuple[str | int, ...], *, key: bool = False) -> UsageError:
         """Return an error with the line and column of a value or key."""
@@ -119,7 +118,8 @@ class _Reader:
             yield
         except UsageError as error:
             # If the message names another option of `run` that the entry has as a key, point there.
-            entry, sentence = self._document[str(path[0])][path[1]], str(error)
+            entry = self._document[str(path[0])][path[1]]
+            sentence = str(error)
             named = [each for each in OPTION.findall(sentence) if each in entry and each not in path]
             sentence = OPTION.sub(
                 lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], sentence
@@ -282,7 +282,8 @@ class _Reader:
 
     def _hosts(self, text: str) -> tuple[NamedHost, ...]:
         """Return the host that a text names as `--host` does, or those in a file, as `--hosts` does."""
-        name, file = "".join(text.split()[:1]), self._path.parent / text
+        name = "".join(text.split()[:1])
+        file = self._path.parent / text
         is_file = os.path.isfile(file) or ("/" in name and "://" not in name)  # noqa: PTH113  it never raises
         return read_hosts(file) if is_file else (read_host(text),)
 

@@ -66,14 +66,16 @@ class Searches:
     """
 
     def __init__(self, *, is_serial: bool = False, load_main: Callable[[], Main] | None = None) -> None:
-        self._is_serial, self._load_main = is_serial, load_main
+        self._is_serial = is_serial
+        self._load_main = load_main
         self._searches: dict[int, RealSearch] = {}
 
     def run_slice(
         self, runs: Runs, piece: Slice, report: Report, is_stopped: Callable[[], bool] = lambda: False
     ) -> None:
         """Make the runs of a slice, and report each as it ends. It ends early if a run can't be made."""
-        place, seed = piece.number % len(runs.tests), runs.seed_of(piece.number)
+        place = piece.number % len(runs.tests)
+        seed = runs.seed_of(piece.number)
         test = runs.tests[place]
         jobs = test.jobs if test.is_searched and not self._is_serial else 1
         budget = Budget(
@@ -110,7 +112,10 @@ class _SliceRecords:
     """Gives the runs of a slice their numbers, and reports them."""
 
     def __init__(self, runs: Runs, place: int, report: Report) -> None:
-        self._runs, self._place, self._test, self._report = runs, place, runs.tests[place], report
+        self._runs = runs
+        self._place = place
+        self._test = runs.tests[place]
+        self._report = report
         self._reported_at = monotonic()
 
     def scratch(self, seed: int, follow_up: int) -> Path:  # noqa: ARG002  each store has a new name anyway
@@ -121,7 +126,8 @@ class _SliceRecords:
     ) -> tuple[RunResult, Path | None]:
         test, before, self._reported_at = self._test, self._reported_at, monotonic()
         if test.canary and result.verdict != FAILED:
-            result, folder = replace(result, findings=()), None
+            result = replace(result, findings=())
+            folder = None
         if result.verdict == "unknown" and test.hosts:
             outcome = stored_record(RunDirectory(Path(verdict["run"]))).outcome
             result = replace(

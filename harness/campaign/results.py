@@ -57,7 +57,8 @@ def finish(
     Raises:
         UsageError: a file can't be written.
     """
-    today, totals = datetime.now(UTC).date(), totals or Totals.of_journal(campaign)
+    today = datetime.now(UTC).date()
+    totals = totals or Totals.of_journal(campaign)
     with interrupts() as interrupted:
         summary = summarise(campaign, today, totals, interrupted=schedule.stopped, why=schedule.why_stopped)
         if not schedule.stopped:
@@ -97,10 +98,13 @@ def _explain(
     campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
 ) -> None:
     """Shrink the replay of each open finding that failed, and write the report of one of its runs."""
-    store, seconds, plans = campaign.store, campaign.plan.shrink, 0
+    store = campaign.store
+    seconds = campaign.plan.shrink
+    plans = 0
     failing = (each for each in findings if each["change"] in FAILING and each["state"] != "seeded")
     for each in islice(failing, MAX_FINDINGS):
-        name, run = each["id"], each["in_campaign"]["run"]
+        name = each["id"]
+        run = each["in_campaign"]["run"]
         try:
             # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
             is_due = Path(each["replay"]).parent != store / SMALLEST or name in each["nights"][-1]["showed"]

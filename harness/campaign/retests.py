@@ -125,7 +125,8 @@ def replay_finding(
 
 
 def _simulated(store: Path, due: Retest, night: Night) -> Night:
-    finding, replayed = due.finding, _replay_of(due.finding.replay)
+    finding = due.finding
+    replayed = _replay_of(due.finding.replay)
     if due.tests:
         replayed = replace(replayed, case=replace(replayed.case, system=_nearest(replayed.case, due.tests)))
     night = replace(night, revision=revision_of(registry.find("systems", replayed.case.system).value))
@@ -219,10 +220,12 @@ def _kept(made: RunDirectory) -> RunDirectory:
 
 def _after(verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night) -> Night:
     """Return what the replays of a plan say about one of its findings."""
-    last, passed = verdicts[-1], sum(each["valid"] is True for each in verdicts)
+    last = verdicts[-1]
+    passed = sum(each["valid"] is True for each in verdicts)
     if last["valid"] is False:
         showed = [each.id for each in fingerprints(finding.system, last["violations"])]
-        kinds, kept = [each["kind"] for each in last["violations"]], _kept(RunDirectory(Path(last["run"])))
+        kinds = [each["kind"] for each in last["violations"]]
+        kept = _kept(RunDirectory(Path(last["run"])))
         return _failed(replace(night, tries=len(verdicts)), finding, kinds, showed, kept)
     if not passed:
         return replace(night, reason=f"None of {REAL_TRIES} replays had a verdict: {last['reason']}")

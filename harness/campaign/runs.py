@@ -53,8 +53,11 @@ class Runs:
 
     def carry_out(self, number: int) -> RunResult:
         """Carry out a simulated run. If it is kept, `where` is its directory below `work`."""
-        begun, run, test = perf_counter(), self.begun(number), self.tests[number % len(self.tests)]
-        store, marks = self.scratch(number), NO_MARKS if test.canary else self.marks
+        begun = perf_counter()
+        run = self.begun(number)
+        test = self.tests[number % len(self.tests)]
+        store = self.scratch(number)
+        marks = NO_MARKS if test.canary else self.marks
         run = simulate_one(
             test, run, store, marks, check_determinism=run.seed == self.first and not test.canary
         )

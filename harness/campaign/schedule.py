@@ -116,7 +116,9 @@ class Schedule:
     def __init__(
         self, tests: Sequence[Test], plan: CampaignPlan, cores: int, machines: int, clock: Callable[[], float]
     ) -> None:
-        self._cores, self._clock, self._begun = cores, clock, clock()
+        self._cores = cores
+        self._clock = clock
+        self._begun = clock()
         self._most_runs = plan.runs
         self._most_seconds = None if plan.hours is None else plan.hours * 3600
         self._seconds_before = 0.0
@@ -139,7 +141,8 @@ class Schedule:
 
     def over(self, run: RunResult, *, before: bool = False) -> None:
         """Record a finished run. `before` means that it finished before this process began."""
-        share, place = self.shares[self.test_of(run.number)], run.number // len(self.shares)
+        share = self.shares[self.test_of(run.number)]
+        place = run.number // len(self.shares)
         seconds = run.seconds if run.machine_seconds is None else run.machine_seconds
         # Up to 0.9.0 a follow-up took the place of its run, and had no `machine_seconds`.
         if not run.is_follow_up or run.machine_seconds is None:
@@ -168,7 +171,9 @@ class Schedule:
             if share := self._neediest():
                 cases, seconds = self._size_of_slice(share)
             else:
-                share, cases, seconds = self._unsettled()[0], 0, SHORTEST_SLICE_SECONDS
+                share = self._unsettled()[0]
+                cases = 0
+                seconds = SHORTEST_SLICE_SECONDS
                 self._settling.add(share)
             # A slice that is under way on another machine may be making those follow-ups.
             outages = [] if share.slices else list(share.unsettled.values())[:MAX_FOLLOW_UPS_CARRIED]
@@ -203,7 +208,9 @@ class Schedule:
         """Return the cases and the seconds of a test's next slice, which leave the others their share."""
         if share.test.canary:
             return 1, LONGEST_SLICE_SECONDS
-        rivals, cases, seconds = self._wanting(), inf, inf
+        rivals = self._wanting()
+        cases = inf
+        seconds = inf
         if share.test.runs is not None:
             cases = share.test.runs - share.runs - share.under_way
         if self._most_runs is not None:

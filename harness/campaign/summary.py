@@ -86,7 +86,8 @@ def summarise(
     verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
     excused = sum(test.excused for test in tests)
     about_excused = about_known(excused, are_further=verdict.valid is False)
-    code, reason = verdict.exit_code, f"{verdict.reason} {about_excused}".rstrip()
+    code = verdict.exit_code
+    reason = f"{verdict.reason} {about_excused}".rstrip()
     if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if verdict.valid is True:

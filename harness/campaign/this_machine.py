@@ -22,7 +22,9 @@ class ThisMachine:
     machines = 1
 
     def __init__(self, runs: Runs, cores: int, searches: Searches) -> None:
-        self._runs, self.cores, self._searches = runs, cores, searches
+        self._runs = runs
+        self.cores = cores
+        self._searches = searches
         self._open = contextlib.ExitStack()
 
     def close(self) -> None:

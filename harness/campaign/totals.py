@@ -58,7 +58,8 @@ class TestCounts:
 
     def to_json(self) -> dict[str, Any]:
         """Return the counts."""
-        test, extent = self.test, self.search.extent
+        test = self.test
+        extent = self.search.extent
         return {
             "system": self.name,
             "on": test.on,
@@ -83,7 +84,8 @@ class TestCounts:
         test = self.test
         if test.shares_machine or test.canary or test.bugs:
             return {}
-        space, valid = space_of(test), [run for run in self.real_runs if run.verdict == "valid"]
+        space = space_of(test)
+        valid = [run for run in self.real_runs if run.verdict == "valid"]
         workloads = space.workloads if test.is_searched or test.workload else self.system.workloads
         faults = space.faults if test.is_searched else test.faults or ()
         tested = {fault for run in valid for fault in (run.faults if run.tested is None else run.tested)}
@@ -107,7 +109,9 @@ class TestCounts:
 
     def doubts(self) -> Iterator[Doubt]:
         """Yield reasons to doubt its valid runs."""
-        test, runs, name = self.test, self.outcomes.total(), self.title
+        test = self.test
+        runs = self.outcomes.total()
+        name = self.title
         bugs = " and ".join(test.bugs)
         if self.real_runs and runs == self.outcomes[FAILED]:
             yield Doubt(Cause.NEVER_CAME_UP, f"{name} could not be run: {self.real_runs[0].reason}")

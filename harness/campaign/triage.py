@@ -115,7 +115,8 @@ def what_was_found(
         return [], 0
     with closing(Index(campaign.store)) as index:
         index.refresh(time.time_ns())
-        known, grouping = findings(index, today, without=name), Grouping(index, today)
+        known = findings(index, today, without=name)
+        grouping = Grouping(index, today)
     replayed = {grouping.of_id(night.finding): night for night in replays}
     in_replays = {
         shown: night
@@ -129,11 +130,9 @@ def what_was_found(
             groups[shown].append(run)
     found = []
     for each in known:
-        runs, own_replay, other_replay = (
-            groups.pop(each.id, []),
-            replayed.get(each.id),
-            in_replays.get(each.id),
-        )
+        runs = groups.pop(each.id, [])
+        own_replay = replayed.get(each.id)
+        other_replay = in_replays.get(each.id)
         if runs or other_replay or (own_replay and (own_replay.is_failing or each.state not in CLOSED)):
             subjects = {subject_of(run) for run in runs} or {(each.system, ())}
             total_runs = sum(ran.get(subject, 0) for subject in subjects)

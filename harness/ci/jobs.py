@@ -136,7 +136,8 @@ class Job:
 
     def login(self) -> list[str]:
         """Return the commands that let the job's container log in to the SSH hosts, if it has any."""
-        key, known = "/etc/ssh/splitbrain_key", "/etc/ssh/ssh_known_hosts"
+        key = "/etc/ssh/splitbrain_key"
+        known = "/etc/ssh/ssh_known_hosts"
         commands = [
             f'(umask 077; echo "${SSH_KEY}" > {key}); echo "${KNOWN_HOSTS}" >> {known}',
             f"test -z \"${SSH_KEY}\" || echo 'IdentityFile {key}' > /etc/ssh/ssh_config.d/splitbrain.conf",
@@ -156,7 +157,8 @@ class Job:
 
     def tests(self) -> dict[str, JobStep]:
         """Return the commands that test the systems, by the name of their step."""
-        seconds, store = f"{self.seconds:g}", ("--store", STORE)
+        seconds = f"{self.seconds:g}"
+        store = ("--store", STORE)
         is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
         limit = () if is_timed else ("--time-limit", seconds)
 
@@ -281,10 +283,8 @@ def github(job: Job, _file: str) -> str:
         ]
         steps = []
     else:
-        machine, steps = (
-            [],
-            ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"'],
-        )
+        machine = []
+        steps = ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"']
     variables = [f"  {PASSWORD}: ${{{{ secrets.{PASSWORD} }}}}"] * bool(job.needs.endpoints)
     if job.on_push:
         night = f"format('{{0}}{SEEDS_A_NIGHT}', github.run_number)"

@@ -86,12 +86,14 @@ def _in_simulation(
     path: Path, finding: Finding | None, options: Mapping[str, Any]
 ) -> tuple[Answer, Path, Path]:
     """Return the answer, the repository, and the replay that tells the two revisions apart."""
-    case, seconds = case_to_shrink(path), options["seconds"] or DEFAULT_TIME
+    case = case_to_shrink(path)
+    seconds = options["seconds"] or DEFAULT_TIME
     kinds = () if path.is_dir() else read_replay(path).expect.kinds
     wanted = {finding.id, *finding.also} if finding else {*kinds}
     say_which_code(path)
     with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
-        trials, suspects = RevisionRuns(tree, moved), _suspects(tree.top, options)
+        trials = RevisionRuns(tree, moved)
+        suspects = _suspects(tree.top, options)
         answer = Bisection(trials, suspects, wanted, seconds, interrupted, shown.revisions).find()
         if answer.commit is not None and answer.replay is not None:
             name = f"{path.stem}-{answer.commit[:12]}.json"
@@ -104,7 +106,8 @@ def _on_processes(
     path: Path, finding: Finding | None, options: Mapping[str, Any]
 ) -> tuple[Answer, Path, Path]:
     """Return the answer, the repository, and the run whose plan was repeated."""
-    directory, seconds = RunDirectory(path), options["seconds"] or real_search.DEFAULT_TIME
+    directory = RunDirectory(path)
+    seconds = options["seconds"] or real_search.DEFAULT_TIME
     kind = violated(directory, finding.kind if finding else None)
     shown_by_run = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
     wanted = finding or fingerprint("", shown_by_run)

@@ -151,8 +151,9 @@ def _refuse_mistakes(systems: list[str], options: dict[str, Any]) -> None:
     for faults in options["faults"]:
         for name in faults:
             registry.find("faults", name)
-        for system in systems if any(is_simulated(on) for on in options["backends"] or (SIM,)) else ():
-            open_space(system, (), Limits(faults=faults))
+        if any(is_simulated(on) for on in options["backends"] or (SIM,)):
+            for system in systems:
+                open_space(system, (), Limits(faults=faults))
 
 
 def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, json_output: bool) -> int:
@@ -165,9 +166,12 @@ def _matrix(systems: tuple[str, ...], store: Path, options: dict[str, Any], *, j
     ]
     # Every named system is also run without a bug, even one that has no seeded bugs.
     controls = () if options["no_controls"] else None if options["only"] else systems
-    tries, seconds, seeds = options["tries"] or 1, options["seconds"], options["seeds"]
+    tries = options["tries"] or 1
+    seconds = options["seconds"]
+    seeds = options["seeds"]
     listed = searches(chosen, columns, tries=tries, seconds=seconds, seeds=seeds, controls=controls)
-    begun, cut_short = monotonic(), False
+    begun = monotonic()
+    cut_short = False
     with Results(options["results"], systems) as results, LiveLine() as line:
         try:
             for place, search in enumerate(listed):

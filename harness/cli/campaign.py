@@ -105,13 +105,15 @@ def campaign(
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
     totals = Totals(opened)
     with CampaignLine() as line:
-        begun, before = monotonic(), 0
+        begun = monotonic()
+        before = 0
 
         def progress(schedule: Schedule, run: RunResult | None) -> None:
             nonlocal before
             before = schedule.runs if run is None else before
             failures = len(totals.failing)
-            seconds, left = monotonic() - begun, schedule.seconds_left
+            seconds = monotonic() - begun
+            left = schedule.seconds_left
             line.campaign(runs=schedule.runs, seconds=seconds, before=before, failures=failures, left=left)
 
         schedule = conduct(

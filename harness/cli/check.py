@@ -83,7 +83,8 @@ def check(
     The format is detected from the content: splitbrain's, Jepsen's, Porcupine's, a table, and more;
     docs/histories.md has examples. To read standard input, give a dash as FILE.
     """
-    written, asked = Files(certificate, witness, dot, junit), CheckOptions(**options)
+    written = Files(certificate, witness, dot, junit)
+    asked = CheckOptions(**options)
     show = _as_json if json_output else _as_text
     if remember:
         stored.remember(files[0], asked)
@@ -123,7 +124,8 @@ def _as_json(verdict: Verdict) -> str:
 def _as_text(verdict: Verdict) -> str:
     from ..report.verdict import render_verdict
 
-    document, cycles = with_context(verdict), []
+    document = with_context(verdict)
+    cycles = []
     if is_verbose() and verdict.violations and verdict.history is not None:
         from ..report.explanation import further_cycles
         from ..report.text import terminal_width
@@ -142,7 +144,8 @@ def answer(
     """Check one file or run, print the verdict and write the files asked for; return the exit code."""
     from ..analysis.pipeline import check_source
 
-    path, verdict = _opened(path), None
+    path = _opened(path)
+    verdict = None
     if path.is_dir():
         from .which_code import say_which_code
 

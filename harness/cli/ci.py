@@ -25,7 +25,7 @@ from .options import FILE, SECONDS, emit, time_option
 from .run import refuse_extra_arguments, run
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 OF_ONE_RUN = frozenset({"--time-limit", "--runs", "--junit"})
 """`explore` has these options too, but there they are about the whole search."""
@@ -126,8 +126,15 @@ def ci(
     emit(text.rstrip("\n") if str(output) == "-" else str(target))
     for warning in job.warnings(provider):
         click.echo(warning, err=True)
-    for name in needed if provider != "container" else ():
-        if why := refusal(asked[name], seconds, needed[name]):
+    if provider != "container":
+        _warn_of_refusals(asked, seconds, needed)
+
+
+def _warn_of_refusals(
+    asked: Mapping[str, Mapping[str, Any]], seconds: float, needed: Mapping[str, Needs]
+) -> None:
+    for name, needs in needed.items():
+        if why := refusal(asked[name], seconds, needs):
             click.echo(f"The job's run of {name} will be refused: {why}", err=True)
 
 

@@ -79,7 +79,9 @@ def clean(
         raise UsageError("SYSTEM needs --at URL, and can't be combined with --forget.")
     if system is None and (names or accept):
         raise UsageError(f"{leftovers.OPTION} and --accept need SYSTEM and --at URL.")
-    named, report, live = leftovers.data_names_in(names), _Report(), []
+    named = leftovers.data_names_in(names)
+    report = _Report()
+    live = []
     for url in urls:
         remember_secrets(url)
         endpoints_in(url)
@@ -90,7 +92,8 @@ def clean(
         try:
             if forget:
                 report.done += [f"Forgotten: {sentence}" for sentence in record.what_is_left()]
-                record.undo, record.has_data = {}, False
+                record.undo = {}
+                record.has_data = False
             else:
                 _undo(record, report, is_here=is_here)
         finally:
@@ -139,7 +142,8 @@ def _doubt(record: UndoRecord, command: str) -> str:
 
 
 def _end_fault(record: UndoRecord, fault: str, report: _Report) -> None:
-    endpoints, order = {each.url: each for each in endpoints_of(record.settings)}, record.undo[fault]
+    endpoints = {each.url: each for each in endpoints_of(record.settings)}
+    order = record.undo[fault]
     known_endpoint = endpoints.get(order["environment"]["SPLITBRAIN_URL"])
     password = "" if known_endpoint is None else known_endpoint.password
     shell = Shell(order["folder"], order["environment"], password, scrubber(endpoints.values()), None)

@@ -91,7 +91,8 @@ def explain(
             return json.dumps({**document, "explanation": paragraph(document)}, default=str)
         return render_explanation(with_context(verdict), verdict.history, verdict.certificate)
 
-    asked, run = CheckOptions(**options), without_latest(file)
+    asked = CheckOptions(**options)
+    run = without_latest(file)
     if is_run(run) and asked == CheckOptions() and not (certificate or witness or dot):
         from ..judging.judge import verdict_if_current
         from .which_code import say_which_code

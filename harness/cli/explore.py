@@ -220,7 +220,8 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
     with ExplorationLine() as line:
 
         def progress(search: SearchResult) -> None:
-            hours, violations = search.virtual / HOUR, len(search.findings)
+            hours = search.virtual / HOUR
+            violations = len(search.findings)
             line.campaign(runs=search.runs, virtual=hours, violations=violations, seconds=search.seconds)
 
         campaign = run_seeds(
@@ -278,7 +279,8 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
 
 def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
     """Count the runs that are not kept, to know how rare a finding is and which faults were tried."""
-    system, now = registry.find("systems", campaign.task.system).value, datetime.now(UTC)
+    system = registry.find("systems", campaign.task.system).value
+    now = datetime.now(UTC)
     alike = Counter(
         (run.verdict, run.findings, run.faults) for run in campaign.failing.values() if run.seed not in kept
     )
@@ -327,7 +329,9 @@ def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
     Raises:
         UsageError: there is no such file, it is for another system, or it conflicts with an option.
     """
-    system, bugs, given = options["system"], options["bugs"], options["case"]
+    system = options["system"]
+    bugs = options["bugs"]
+    given = options["case"]
     if given is None:
         return scenario(open_space(system, bugs, limits), options["first"])
     if given.isdecimal():

@@ -141,19 +141,22 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
     verdict = verdict_of(space, progress, options["first"], is_known)
     verdict["next_seed"] = max((run.case.seed + 1 for run in progress.case_runs), default=None)
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
-    new, optional = [found for found in verdict["violations"] if not found["known"]], OptionalSteps()
-    for found in new if shrink_seconds and not progress.interrupted else ():
-        click.echo(
-            f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.", err=True
-        )
-        run = RunDirectory(Path(found["run"]))
-        shrink = partial(shrink_run, run, found["kind"], seconds=shrink_seconds, progress=show_step)
-        if (shrunk := optional.take("Shrinking", shrink)) is None:
-            continue
-        found["shrunk"] = shrunk
-        found["finding"] = found["shrunk"]["finding"] or found["finding"]
-        if found["shrunk"]["interrupted"] or not options["keep_going"]:
-            break
+    new = [found for found in verdict["violations"] if not found["known"]]
+    optional = OptionalSteps()
+    if shrink_seconds and not progress.interrupted:
+        for found in new:
+            click.echo(
+                f"Found {found['finding']} in {found['run']}. Shrinking for up to {shrink_seconds:g} s.",
+                err=True,
+            )
+            run = RunDirectory(Path(found["run"]))
+            shrink = partial(shrink_run, run, found["kind"], seconds=shrink_seconds, progress=show_step)
+            if (shrunk := optional.take("Shrinking", shrink)) is None:
+                continue
+            found["shrunk"] = shrunk
+            found["finding"] = found["shrunk"]["finding"] or found["finding"]
+            if found["shrunk"]["interrupted"] or not options["keep_going"]:
+                break
     verdict["remarks"] += optional.remarks
     runs = [RunDirectory(Path(each["run"])) for each in verdict["violations"][:1]]
     first = runs[0].read("verdict.json") if runs else None

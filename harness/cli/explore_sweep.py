@@ -48,7 +48,8 @@ STATE, PAGE = "sweep.json", "sweep.html"
 def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool) -> int:
     """Sweep, write the page and print the verdict; return the exit code."""
     space, steps = _open(options)
-    folder, digest = store / space.system.name, _digest(space, steps, options["lease"])
+    folder = store / space.system.name
+    digest = _digest(space, steps, options["lease"])
     grid = Grid(digest=digest, splitbrain=__version__)
     if options["resume"]:
         grid = resumed(folder / STATE, digest)

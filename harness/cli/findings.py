@@ -173,7 +173,8 @@ def _scope(store: Path, name: str) -> Scope | None:
 def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False) -> None:
     """Record which commit fixed a finding. It is reopened if it occurs in code that has that commit."""
     mark, folder = (_mark_in_repository, Path.cwd()) if in_repository else (_mark, store)
-    commit, now = commit_of(revision, folder), datetime.now(UTC).replace(microsecond=0)
+    commit = commit_of(revision, folder)
+    now = datetime.now(UTC).replace(microsecond=0)
     mark(store, name, fixed_by=commit or revision, fixed_at=now, known_until=None)
     if commit is None:
         click.echo(
@@ -314,7 +315,8 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or list(filter(is_worth_replaying, found))
-    nights, tried = [], Tried()
+    nights = []
+    tried = Tried()
     for finding in chosen:
         say_which_code(finding.replay)
         night = replay_finding(store, Retest(finding), tried=tried)
@@ -352,7 +354,8 @@ def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
     from ..shrink.shrinker import shrink as make_small
     from .shrink import case_to_shrink
 
-    output, case = store / SMALLEST / f"{finding.id}.json", case_to_shrink(finding.replay)
+    output = store / SMALLEST / f"{finding.id}.json"
+    case = case_to_shrink(finding.replay)
     shrunk = make_small(case, finding.kind, alike=True, seconds=seconds, clock=process_time)
     write_failure(shrunk.case, output)
     if not shrunk.complete:
@@ -375,7 +378,8 @@ def _mark(store: Path, name: str, **marks: Any) -> None:
 
 def _mark_in_repository(store: Path, name: str, **marks: Any) -> None:
     """A whole ID, as a job's log prints it, needs no store."""
-    finding, file = current_id(name) if WHOLE_ID.fullmatch(name) else _find(store, name).id, repository_file()
+    finding = current_id(name) if WHOLE_ID.fullmatch(name) else _find(store, name).id
+    file = repository_file()
     change_remark_in(file, finding, **marks)
     emit(f"{finding} is marked in {os.path.relpath(file)}. Commit that file.")
 

@@ -115,7 +115,8 @@ def _init_project(project: Path) -> None:
     if "build" in keys:
         build["context"] = os.path.relpath(keys["build"]["context"])
     source = f"build: {json.dumps(build)}" if build else f"image: {json.dumps(keys['image'])}"
-    overlay, folder = Path("compose.splitbrain.yaml"), Path("splitbrain-tests")
+    overlay = Path("compose.splitbrain.yaml")
+    folder = Path("splitbrain-tests")
     texts = {
         overlay: "compose.yaml",
         **{folder / name: name for name in ("parallel_driver_use", "finally_check")},

@@ -64,7 +64,9 @@ def mutate(system: str, *, listing: bool, json_output: bool, **options: Any) -> 
             elapsed = monotonic() - begun
             line.say(f"{elapsed:6.1f} s  {done:,} of {len(mutants):,} mutants", elapsed)
 
-        seeds, seconds, jobs = options["seeds"], options["seconds"], options["jobs"] or cores()
+        seeds = options["seeds"]
+        seconds = options["seconds"]
+        jobs = options["jobs"] or cores()
         result = search(system, limits, mutants, seeds=seeds, seconds=seconds, jobs=jobs, progress=progress)
     emit(json.dumps(result) if json_output else render_survivors(result))
     return 2 if result["interrupted"] else 0

@@ -223,7 +223,9 @@ def _show(
 
 def _run_again(directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool) -> int:
     record = read_record(directory)
-    spec, on, true_time = record.spec, options["on"], options["true_time"]
+    spec = record.spec
+    on = options["on"]
+    true_time = options["true_time"]
     if true_time and not spec.skip_idle:
         raise UsageError(f"{directory.path} ran without --skip-idle, so it needs no --true-time.")
     if true_time:
@@ -237,7 +239,8 @@ def _run_again(directory: RunDirectory, options: dict[str, Any], store: Path, *,
     if not is_simulated(spec.on):
         return _run_real(directory, prepared, options, store, json_output=json_output)
     verdict, again = show_run(prepared, store, json_output=json_output)
-    original, repeated = record.outcome, read_record(again).outcome
+    original = record.outcome
+    repeated = read_record(again).outcome
     same = original is not None and repeated is not None and original.trace == repeated.trace
     click.echo(
         f"This run was identical to {directory.path}, step for step."
@@ -251,7 +254,8 @@ def _run_again(directory: RunDirectory, options: dict[str, Any], store: Path, *,
 def _run_real(
     directory: RunDirectory, prepared: Prepared, options: dict[str, Any], store: Path, *, json_output: bool
 ) -> int:
-    say, has_failed = partial(click.echo, err=True), bool(recorded_violations(directory))
+    say = partial(click.echo, err=True)
+    has_failed = bool(recorded_violations(directory))
     # --true-time asks about the skipping and not about a fix, and one such run may take hours.
     if options["once"] or options["true_time"] or not has_failed:
         verdict, _ = show_run(prepared, store, json_output=json_output)
@@ -279,7 +283,8 @@ def _run_revision(directory: RunDirectory, options: dict[str, Any], store: Path,
 def _search(directory: RunDirectory, options: dict[str, Any], *, json_output: bool) -> int:
     if not is_simulated(options["on"]):
         raise UsageError("--search needs --on sim.")
-    base, kind = real_case(directory), violated(directory, options["kind"])
+    base = real_case(directory)
+    kind = violated(directory, options["kind"])
     with Progress() as shown:
         found = search(base, kind, seconds=options["seconds"] or 60.0, progress=shown.searching)
     if found.case is None:

@@ -98,7 +98,8 @@ def run(
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
-    asked, verdicts = RunOptions(**options, hosts=find_hosts(hosts, listed)), []
+    asked = RunOptions(**options, hosts=find_hosts(hosts, listed))
+    verdicts = []
     for _ in range(runs):
         prepared = prepare(asked)
         if leave_running:
@@ -121,10 +122,8 @@ def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
     from ..findings.fingerprint import fingerprints
     from ..findings.known import Marks
 
-    marks, found = (
-        Marks.of_store(store),
-        fingerprints(prepared.resolved.system.name, verdict.to_json()["violations"]),
-    )
+    marks = Marks.of_store(store)
+    found = fingerprints(prepared.resolved.system.name, verdict.to_json()["violations"])
     findings = [marks.applied_to(fingerprint, prepared.spec.faults) for fingerprint in found]
     return all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
 

@@ -35,7 +35,8 @@ def fault_names(
 
 def run_flag(name: str, text: str = "") -> Callable[[F], F]:
     """Return the flag of an option. `text` is its help, where it means something else than for `run`."""
-    declared, flag = OPTIONS[name], flag_of(name)
+    declared = OPTIONS[name]
+    flag = flag_of(name)
     kind: Any = None
     if isinstance(declared.takes, Bounds):
         kind = number_within(declared.takes)

@@ -103,7 +103,8 @@ def case_to_shrink(run: Path) -> RunSpec:
 
 def how_to_shrink(directory: RunDirectory) -> str:
     """Advise the command that makes a real run of this system smaller. Servers can't be simulated."""
-    spec, path = read_record(directory).spec, shlex.quote(str(directory.path))
+    spec = read_record(directory).spec
+    path = shlex.quote(str(directory.path))
     if spec.plan.trials:
         return f"`splitbrain replay {path}` injects the same faults at the same requests again."
     if can(resolve(spec).system, FOREIGN):
@@ -119,7 +120,8 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
     """Write and print the result of shrinking, and return the exit code."""
     replayed, story = write_failure(shrunk.case, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
-    run, command = output.with_suffix(RUN_SUFFIX), shlex.join(["splitbrain", "replay", str(output)])
+    run = output.with_suffix(RUN_SUFFIX)
+    command = shlex.join(["splitbrain", "replay", str(output)])
     how = "nothing simpler fails" if shrunk.complete else "stopped early, so a smaller one may exist"
     summary = f"{summarise(shrunk.before, shrunk.after)} ({shrunk.runs} runs; {how})"
     click.echo(summary, err=True)

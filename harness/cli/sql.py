@@ -142,7 +142,8 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
     page = options["html"] or _folder(store / where.system) / "table.html"
     trials, seconds = options["trials"], options["seconds"]
     if trials is None and seconds is None:
-        trials, seconds = DEFAULT_TRIALS, DEFAULT_SECONDS
+        trials = DEFAULT_TRIALS
+        seconds = DEFAULT_SECONDS
     with open_database(engine, endpoint, replica, accepted=accepted, reference=reference) as database:
         click.echo(f"Testing {endpoint} in the table {database.table}.", err=True)
         surveyor = Surveyor(database, where, store, trials or math.inf, seconds or math.inf, _tell)
@@ -180,7 +181,8 @@ def _tell(column: Column) -> None:
 def replay_witness(directory: RunDirectory, store: Path, *, json_output: bool) -> int:
     """Repeat a stored witness on a fresh table, if the command line allows its endpoints."""
     record = read_witness(directory)
-    spec, allowed = record.spec, {each.url: each for each in map(Endpoint.parse, allowed_urls())}
+    spec = record.spec
+    allowed = {each.url: each for each in map(Endpoint.parse, allowed_urls())}
     for url in record.endpoints:
         if url not in allowed:
             accepting = f", with --accept {','.join(spec.accept)}" if spec.accept else ""

@@ -52,7 +52,8 @@ def current_id(finding: str) -> str:
         return finding
     system, kind, symptom, signature, faults = found.groups("")
     if kind == "lin":
-        symptom, signature = _cycles(system).get(symptom, symptom), _MISSED_WRITE.get(signature, signature)
+        symptom = _cycles(system).get(symptom, symptom)
+        signature = _MISSED_WRITE.get(signature, signature)
     elif shape := SHAPES_OF_LOGS.get(kind.upper()):
         symptom = symptom_digest(system, kind.upper(), shape)
     elif signature and signature not in _WITHOUT_A_CAUSE:

@@ -36,7 +36,8 @@ def deprecated(old: str, new: str, stacklevel: int = 3) -> None:
 def warnings_shown() -> Iterator[None]:
     """Show each such warning once, in one line. Python would hide those that a user's file causes."""
     with warnings.catch_warnings():
-        show, shown = warnings.showwarning, set()
+        show = warnings.showwarning
+        shown = set()
 
         def in_one_line(message: Any, category: type[Warning], file: str, line: int, *rest: Any) -> None:
             if category is not OldFormWarning:

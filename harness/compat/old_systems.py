@@ -88,7 +88,9 @@ class System(current.System):
 def add_old_attributes(system: Any) -> None:
     """Add the first release's attributes to a built-in system."""
     role = system.roles[ROLE]
-    system.node, system.nodes, system.smallest = role.node, role.count, role.least
+    system.node = role.node
+    system.nodes = role.count
+    system.smallest = role.least
     system.availability = "majority" if role.count > 1 else "all"
     system.consistency, system.invariants = system.promises[0], system.promises[1:]
     for old, new in RENAMED.items():

@@ -221,7 +221,9 @@ def reference_system(module: Any) -> None:
 
 def faults(module: Any) -> None:
     """Support faults that count lost nodes, check their own parameters and name their backends."""
-    draw, build, check_usable = module.Draw.__new__, module.Injection.__init__, module.check_usable
+    draw = module.Draw.__new__
+    build = module.Injection.__init__
+    check_usable = module.check_usable
     # Unlike the tuple itself, an instance of a subclass can have a further attribute.
     counted = type("Draw", (module.Draw,), {"__reduce__": lambda each: (module.Draw, (*each, each.lost))})
 

@@ -96,7 +96,8 @@ def conclude_runs(
 
 def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
     """Return the verdict on runs of which each has to pass, as those of `run --runs`."""
-    counts, runs = Counter(verdict.valid for verdict in verdicts), len(verdicts)
+    counts = Counter(verdict.valid for verdict in verdicts)
+    runs = len(verdicts)
     doubts = [
         Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} was UNKNOWN: {verdict.reason}")
         for number, verdict in enumerate(verdicts, 1)

@@ -243,5 +243,6 @@ class Inquiry:
             self.wake = now + RETRY
 
     def _finish(self, error: str | None, now: int) -> None:
-        self.over, self.wake = True, None
+        self.over = True
+        self.wake = None
         self._done(self._outcome, error, now)

@@ -31,7 +31,8 @@ def aimed(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
     Raises:
         UsageError: the system has no such role, or the fault can't be aimed at links.
     """
-    name, roles = f"{fault.name}@{aim}", aim.split("/")
+    name = f"{fault.name}@{aim}"
+    roles = aim.split("/")
     known = [*system.roles, *([CLIENTS] if len(roles) == 2 else [])]
     for role in roles:
         if role not in known:

@@ -113,7 +113,8 @@ class Chase:
 
     def __init__(self, entry: PlannedFault, around: Surroundings, seed: int) -> None:
         assert entry.when is not None
-        self._entry, self._around = entry, around
+        self._entry = entry
+        self._around = around
         self._how = convert(entry.when.where, ChaseConditions)
         self._random = Random(f"{seed}/{entry.id}")
         self._until = round(entry.planned_end * SECOND)
@@ -130,7 +131,8 @@ class Chase:
 
     def served(self, node: str, now: int) -> bool:
         """Count an operation that succeeded, and return whether the chase has waited for it."""
-        self._last_server, wait = node, self._wait
+        self._last_server = node
+        wait = self._wait
         if wait is None or node not in wait.nodes:
             return False
         self._wait = _Wait(now) if wait.operations <= 1 else wait._replace(operations=wait.operations - 1)
@@ -175,7 +177,8 @@ class Chase:
                 yield self._wait_for(self._spread(*HEALED))
 
     def _sides(self, *, may_tie: bool) -> _Sides:
-        random, cluster = self._random, self._around.cluster
+        random = self._random
+        cluster = self._around.cluster
         last = self._last_server or random.choice(cluster.nodes)
         [place] = [(each.role, each.group) for each in cluster.members if each.name == last]
         peers = [each.name for each in cluster.members if (each.role, each.group) == place]
@@ -227,7 +230,8 @@ class Chase:
 
     def _remove_members(self, sides: _Sides) -> _Script:
         """Ask for removals. A stranded leader can't commit one, so that request is soon given up."""
-        random, can_commit = self._random, sides.share > 1 / 2
+        random = self._random
+        can_commit = sides.share > 1 / 2
         for companion in self._companions(lambda fault: isinstance(fault, Membership)):
             yield self._wait_for(self._spread(*BEFORE_REMOVAL))
             for _ in range(random.randint(1, 2) if can_commit else 1):

@@ -96,7 +96,8 @@ def aim_at_crash_points(
         return plan
     turns: Counter[str] = Counter()
     entries: list[PlannedFault] = []
-    aimed, alone = set(), set(_alone(plan.faults))
+    aimed = set()
+    alone = set(_alone(plan.faults))
     for entry, fault in zip(plan.faults, used, strict=True):
         turns[entry.fault] += 1
         always = len(cluster.members) == 1 or isinstance(fault, Blackout | DiskError)
@@ -106,7 +107,8 @@ def aim_at_crash_points(
         # Maintenance goes on during each series. After its first turn it leaves its time to that.
         if not (entry.fault in tasks and turns[entry.fault] > 1 and entries[-1].id in aimed):
             entries.append(entry)
-    next_task, with_series = cycle(tasks), []
+    next_task = cycle(tasks)
+    with_series = []
     for entry, following in zip(entries, [*entries[1:], None], strict=True):
         if entry.id not in aimed:
             with_series.append(entry)
@@ -250,7 +252,8 @@ class Series:
         self._strikes += not self._is_armed()
         self._served_goal = None
         entry = replace(self.entry, id=f"{self.entry.id}.{self._strikes}", lasts=self._strike_seconds())
-        node, where = recovering or self._node(down), self._conditions(now, recovering=bool(recovering))
+        node = recovering or self._node(down)
+        where = self._conditions(now, recovering=bool(recovering))
         if where is None and node in self._cluster.nodes:
             target = (node,) if entry.target == TRIGGERED else entry.target
             return replace(entry, when=None, at=now / SECOND, target=target)
@@ -258,7 +261,8 @@ class Series:
         return replace(entry, when=replace(self._when, node=node, where=where, after=now / SECOND))
 
     def _strike_seconds(self) -> float:
-        longest, fraction = self.entry.lasts, MIN_STRIKE_FRACTION
+        longest = self.entry.lasts
+        fraction = MIN_STRIKE_FRACTION
         if self._when.where.get("failing") and self._strikes % RUN_ON_PERIOD == 1:
             fraction = MIN_RUN_ON_FRACTION
         elif self._when.where.get("failing"):
@@ -267,7 +271,8 @@ class Series:
 
     def _conditions(self, now: int, *, recovering: bool) -> dict[str, Any] | None:
         """Draw what a strike waits for, None for a blind one, and whether the next one hits its recovery."""
-        random, given = self._random, self._when.where
+        random = self._random
+        given = self._when.where
         if given.get("recovery"):
             # Only a restart reaches such a point, so a blind strike comes before each.
             self._hit_recovery = not recovering

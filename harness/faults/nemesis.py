@@ -123,7 +123,9 @@ class Nemesis:
         self._performer = Performer(backend)
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
-        self._faults, self._served, self._probes = faults, served, probes
+        self._faults = faults
+        self._served = served
+        self._probes = probes
         self._repeats_lost_probes = repeats_lost_probes
         self.status = PlanStatus()
         self._chases: list[Chase] = []
@@ -257,7 +259,8 @@ class Nemesis:
 
     def _continue(self, series: Series, now: int) -> None:
         """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
-        wake, last = series.next_wake(), series.last
+        wake = series.next_wake()
+        last = series.last
         due = wake is not None and wake <= now
         entry = series.next_strike(now, self._served(), self._nodes.down) if due else None
         if last is not None and last.phase is Phase.ARMED and (entry is not None or series.withdrawn):
@@ -354,7 +357,8 @@ class Nemesis:
         )
 
     def _begin(self, occurrence: Occurrence, now: int) -> None:
-        entry, view = occurrence.entry, self._view(occurrence)
+        entry = occurrence.entry
+        view = self._view(occurrence)
         try:
             injection = begin_on_hosts(
                 occurrence.fault, entry, view, random.Random(f"{self._plan.seed}/{entry.id}")
@@ -370,9 +374,11 @@ class Nemesis:
             self._abandon(occurrence, f"It could not begin: {type(error).__name__}: {error}.", now)
             return
         if injection.took_effect.links and not self._probes:
-            begun, ended = Evidence(links_were_used), Evidence(actions_succeeded("end"))
+            begun = Evidence(links_were_used)
+            ended = Evidence(actions_succeeded("end"))
             injection = replace(injection, took_effect=begun, has_ended=ended)
-        occurrence.injection, occurrence.phase = injection, Phase.BEGINNING
+        occurrence.injection = injection
+        occurrence.phase = Phase.BEGINNING
         self._log(occurrence, "begin", now, nodes=list(injection.nodes), actions=actions)
         self._record(entry.fault, {"id": entry.id, "phase": "begin", "nodes": list(injection.nodes)}, now)
         if occurrence.on_disk:
@@ -385,13 +391,15 @@ class Nemesis:
     def _on(self, occurrence: Occurrence, now: int) -> None:
         """Handle a fully injected fault: release the node stopped at its trigger, and start observing."""
         assert occurrence.injection is not None
-        occurrence.phase, occurrence.began = Phase.ON, now
+        occurrence.phase = Phase.ON
+        occurrence.began = now
         self.status.last_change = now
         occurrence.due = now if self._closing else max(now, occurrence.ends(now))
         self._log(occurrence, "on", now)
         if occurrence.triggered is not None:
             self._release(occurrence.triggered, now, on_disk=occurrence.on_disk)
-        evidence, left = occurrence.injection.took_effect, (occurrence.due - now) / SECOND
+        evidence = occurrence.injection.took_effect
+        left = (occurrence.due - now) / SECOND
         evidence = replace(evidence, within=min(evidence.within, 0.8 * left))
         sight = self._sight(occurrence)
         occurrence.watch = Watch(
@@ -408,23 +416,23 @@ class Nemesis:
         assert occurrence.injection is not None
         assert occurrence.watch is not None
         occurrence.watch.stop()
-        occurrence.took_effect, occurrence.ended, occurrence.phase = (
-            occurrence.watch.verdict,
-            now,
-            Phase.ENDING,
-        )
+        occurrence.took_effect = occurrence.watch.verdict
+        occurrence.ended = now
+        occurrence.phase = Phase.ENDING
         actions = occurrence.injection.end
         self._log(occurrence, "end", now, actions=[action_to_json(action) for action in actions])
         self._carry_out(occurrence, "end", actions, now)
 
     def _off(self, occurrence: Occurrence, now: int) -> None:
         assert occurrence.injection is not None
-        occurrence.cleared, occurrence.phase = now, Phase.ENDED
+        occurrence.cleared = now
+        occurrence.phase = Phase.ENDED
         self.status.last_change = now
         value = {"id": occurrence.entry.id, "phase": "end", "nodes": list(occurrence.injection.nodes)}
         self._record(occurrence.entry.fault, value, now)
         self._log(occurrence, "off", now)
-        evidence, sight = occurrence.injection.has_ended, self._sight(occurrence, ended=True)
+        evidence = occurrence.injection.has_ended
+        sight = self._sight(occurrence, ended=True)
         occurrence.watch = Watch(
             "off",
             evidence,
@@ -440,17 +448,21 @@ class Nemesis:
         assert occurrence.injection is not None
         final = occurrence.injection.took_effect.judged(occurrence.observations)
         occurrence.took_effect = occurrence.took_effect if final is None else final
-        occurrence.has_ended, occurrence.phase = has_ended, Phase.OVER
+        occurrence.has_ended = has_ended
+        occurrence.phase = Phase.OVER
         record = occurrence.record()
         if record.lapsed:
-            occurrence.took_effect, occurrence.error = False, occurrence.error or record.lapsed
+            occurrence.took_effect = False
+            occurrence.error = occurrence.error or record.lapsed
             record = occurrence.record()
         seen = {"took_effect": record.took_effect, "has_ended": has_ended, "evidence": list(record.evidence)}
         self._log(occurrence, "observed", now, **seen)
 
     def _abandon(self, occurrence: Occurrence, error: str, now: int) -> None:
         """Give up a fault that never began."""
-        occurrence.error, occurrence.took_effect, occurrence.phase = error, False, Phase.OVER
+        occurrence.error = error
+        occurrence.took_effect = False
+        occurrence.phase = Phase.OVER
         if occurrence.triggered is not None:
             self._release(occurrence.triggered, now, on_disk=occurrence.on_disk)
         self._log(occurrence, "abandoned", now, error=error)

@@ -104,7 +104,8 @@ class Nodes:
 
     def askable(self, kind: str) -> list[str]:
         """Return the running nodes, leaders first."""
-        silent, leading = self.silent, self.leading().get(kind, ())
+        silent = self.silent
+        leading = self.leading().get(kind, ())
         return sorted(
             (name for name in self._nodes if name not in silent), key=lambda name: name not in leading
         )

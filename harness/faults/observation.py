@@ -97,7 +97,8 @@ class Watch:
         verdict = self.evidence.judged(self.observations)
         blind = not self.evidence.links and not self.evidence.counters
         if verdict is not None or blind or (self._until is not None and now >= self._until):
-            self.verdict, self.decided = verdict, True
+            self.verdict = verdict
+            self.decided = True
             return
         self._next = now + INTERVAL
         links = self._links_to_probe()

@@ -129,7 +129,8 @@ def draw_plan(
     slots = _arrange_periods(named, random, duration, recovery, paced=paced, may_pair=may_pair)
     entries: list[PlannedFault] = []
     start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
-    kinds, lead = list(named), 1
+    kinds = list(named)
+    lead = 1
     if roles and len(rooms) > 1:
         rooms = [room for room in rooms if room.aim in roles]
         random.shuffle(rooms)
@@ -226,7 +227,8 @@ def _arrange_paced(
     long_ones = min(len(named), int(duration / 2 / window) or int(window <= 0.6 * duration))
     half = duration / 2
     if not long_ones and half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * len(named):
-        long_ones, window = 1, half
+        long_ones = 1
+        window = half
     rounds = _paced_occurrences(duration, long_ones, window) // len(named)
     if rounds < 2:
         return _arrange(named, random, duration, recovery, may_pair=may_pair)

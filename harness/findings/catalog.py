@@ -154,7 +154,8 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     Raises:
         UsageError: `findings.toml` can't be understood.
     """
-    grouping, ask = Grouping(index, today), index.ask
+    grouping = Grouping(index, today)
+    ask = index.ask
     remarks = grouping.marks.remarks
     _regroup(index, grouping)
     nights: dict[str, list[Night]] = {}
@@ -177,16 +178,15 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         if name not in newest:
             continue  # only journal lines remain
         former = _former_ids(index.store, newest[name])
-        remark, last = grouping.marks.mark_of(name, former), newest[name]
+        remark = grouping.marks.mark_of(name, former)
+        last = newest[name]
         # Prefer runs without a seeded bug, since only they show the real system.
         seen = [row for row in counted if not row["bugs"]] or counted
         originals = [row for row in seen if not row["is_replay"]] or seen
         runs = sum(row["runs"] for row in originals)
         also = tuple(sorted(merged for merged, mark in remarks.items() if mark.same_as == name))
-        earliest, latest = (
-            min(originals, key=lambda row: row["first"]),
-            max(originals, key=lambda row: row["last"]),
-        )
+        earliest = min(originals, key=lambda row: row["first"])
+        latest = max(originals, key=lambda row: row["last"])
         found.append(
             Finding(
                 id=name,

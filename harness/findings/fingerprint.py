@@ -135,11 +135,14 @@ def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
 
 
 def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
-    kind, shape, sentence = violation["kind"], shape_of(violation, system), str(violation.get("summary", ""))
+    kind = violation["kind"]
+    shape = shape_of(violation, system)
+    sentence = str(violation.get("summary", ""))
     name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
         return Fingerprint(current_id(name), kind, shape, sentence)
-    needs, former = signature.get("needs"), _former_ids(name, violation)
+    needs = signature.get("needs")
+    former = _former_ids(name, violation)
     name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
     if needs is not None:
         faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
@@ -172,7 +175,8 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
     distinct: dict[tuple[str, str], Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
     for violation in _leading_first(violations):
-        kind, signature = violation["kind"], violation.get("evidence", {}).get(SIGNATURE)
+        kind = violation["kind"]
+        signature = violation.get("evidence", {}).get(SIGNATURE)
         if distinct and (not signature or (has_crashed and kind in OUTAGES)):
             continue
         finding = _untitled(system, violation)
@@ -191,7 +195,8 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
 def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
     """Title a finding by all of its witnesses. If it stands for the whole run, add what clients saw."""
     same_kind = [found for found in violations if found["kind"] == violation["kind"]]
-    shape, own = _untitled("", violation).shape, ranked_title(violation)
+    shape = _untitled("", violation).shape
+    own = ranked_title(violation)
     title = best_title(ranked_title(found) for found in same_kind if _untitled("", found).shape == shape)
     if SIGNATURE in violation.get("evidence", {}):
         return title if title.rank > own.rank else own  # this witness is the one shown below the title

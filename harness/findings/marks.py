@@ -133,7 +133,8 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
     """
     combined: dict[str, Remark] = {}
     for name in sorted(remarks, key=lambda name: (current_id(name) != name, not remarks[name].known_until)):
-        finding, remark = current_id(name), remarks[name]
+        finding = current_id(name)
+        remark = remarks[name]
         first = combined.get(finding, remark)
         same_as = current_id(first.same_as)
         runs = tuple(dict.fromkeys((*first.runs, *remark.runs)))

@@ -82,7 +82,8 @@ def record_nights(store: Path, nights: Iterable[Night]) -> None:
     Raises:
         UsageError: the store can't be written.
     """
-    path, lines = store / NIGHTS, b"".join(encode(night) + b"\n" for night in nights)
+    path = store / NIGHTS
+    lines = b"".join(encode(night) + b"\n" for night in nights)
     if lines:
         with writing(path):
             path.parent.mkdir(parents=True, exist_ok=True)

@@ -82,9 +82,11 @@ class Title(NamedTuple):
 
 def ranked_title(violation: Mapping[str, Any]) -> Title:
     """Return the title of a violation as `verdict.json` has it, with its rank."""
-    kind, evidence = str(violation.get("kind")), violation.get("evidence") or {}
+    kind = str(violation.get("kind"))
+    evidence = violation.get("evidence") or {}
     symptom = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
-    needs, rank = evidence.get("signature", {}).get("needs"), VAGUE.get(symptom, PRECISE)
+    needs = evidence.get("signature", {}).get("needs")
+    rank = VAGUE.get(symptom, PRECISE)
     return Title(f"{symptom} after {listed(needs)}", rank + SHRUNK) if needs else Title(symptom, rank)
 
 

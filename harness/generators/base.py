@@ -222,7 +222,8 @@ class InOrder(Wrapper):
     position: int
 
     def op(self, context: Context) -> Answer:
-        position, current = self.position, self.inner
+        position = self.position
+        current = self.inner
         while True:
             answer, following = current.op(context)
             if answer is not None:

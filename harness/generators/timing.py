@@ -51,7 +51,8 @@ class Paced(Wrapper):
     sent: int = 0
 
     def op(self, context: Context) -> Answer:
-        now, due = context.time, self.due
+        now = context.time
+        due = self.due
         is_paired = self.pairs and self.sent % self.pairs == self.pairs - 1
         if due is not None and now < due and not is_paired:
             return Pending(due), self

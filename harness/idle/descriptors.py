@@ -46,7 +46,8 @@ def _has_socket_timeout(pid: int, descriptor: int) -> bool:
         stack.callback(os.close, copy)
         # Not through a socket object, which may change the flags that the copy shares with the original.
         for option in (socket.SO_RCVTIMEO, socket.SO_SNDTIMEO):
-            value, size = ctypes.create_string_buffer(TIMEVAL_BYTES), ctypes.c_uint(TIMEVAL_BYTES)
+            value = ctypes.create_string_buffer(TIMEVAL_BYTES)
+            size = ctypes.c_uint(TIMEVAL_BYTES)
             if not _LIBC.getsockopt(copy, socket.SOL_SOCKET, option, value, ctypes.byref(size)) and any(
                 value.raw
             ):

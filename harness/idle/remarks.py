@@ -22,7 +22,8 @@ OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "read
 def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[CheckResult]) -> Iterator[str]:
     """Say how much time was skipped, or that skipping may tell something late from something lost."""
     if skipped := sum(skip.skipped for skip in outcome.skips):
-        total, true = outcome.ended / SECOND, (outcome.ended - skipped) / SECOND
+        total = outcome.ended / SECOND
+        true = (outcome.ended - skipped) / SECOND
         yield f"Idle time was skipped: {total:,.0f} s passed for the nodes, in {true:,.0f} s of real time."
     if skipped and any(result.violations for result in results):
         yield (

@@ -63,7 +63,8 @@ class Skipper:
         self._folder: TemporaryDirectory[str] | None = None
         self._audit_at = 0
         self._unproved_since: int | None = None
-        self._tick, self._skipped_before_tick = 0, 0
+        self._tick = 0
+        self._skipped_before_tick = 0
         self._tick_length = round(time.clock_getres(CLOCK_REALTIME_COARSE) * SECOND)
 
     def environment_of_clients(self, python: str) -> dict[str, str]:
@@ -83,7 +84,8 @@ class Skipper:
 
     def skip(self, until: int, true_time: int, has_news: Callable[[], object]) -> None:
         """Skip until the steady clock shows `until`, for at most some true time, or until there is news."""
-        threads, give_up = self._begin(), time.monotonic_ns() + true_time
+        threads = self._begin()
+        give_up = time.monotonic_ns() + true_time
         while not self.obstacle and (now := time.monotonic_ns()) < min(give_up, until - self.skipped):
             step = min(self._possible_step(threads, now), until - self.skipped - now)
             if has_news():
@@ -97,7 +99,8 @@ class Skipper:
         """Move the clocks by a step, or by as much of it as the times of files can follow. Return that."""
         tick = time.clock_gettime_ns(CLOCK_REALTIME_COARSE)
         if tick != self._tick:
-            self._tick, self._skipped_before_tick = tick, self.skipped
+            self._tick = tick
+            self._skipped_before_tick = self.skipped
         step = min(step, self._skipped_before_tick + MAX_SKIP_PER_TICK - self.skipped)
         self.skipped += step
         for clock in self._clocks.values():
@@ -171,7 +174,8 @@ class Skipper:
         """Let waits go back to long slices, until the next `skip`."""
         for clock in self._clocks.values():
             clock.set_skipping(is_on=False)
-        self._audit_at, self._unproved_since = 0, None
+        self._audit_at = 0
+        self._unproved_since = None
 
     def close(self) -> None:
         self._close_threads()

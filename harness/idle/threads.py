@@ -34,7 +34,8 @@ class Thread:
     """One thread of a node. Its files stay open, since they are read thousands of times a second."""
 
     def __init__(self, path: Path, node: str) -> None:
-        self.path, self.node = path, node
+        self.path = path
+        self.node = node
         self._stat = os.open(path / "stat", os.O_RDONLY)
         self._syscall: int | None = None
         ids = re.search(r"^NSpid:.*?(\d+)$", _read(path / "status"), re.MULTILINE)
@@ -81,7 +82,8 @@ class Threads:
     """
 
     def __init__(self, roots: Mapping[int, str], launchers: Collection[int]) -> None:
-        self.roots, self.launchers = roots, launchers
+        self.roots = roots
+        self.launchers = launchers
         self._threads: dict[Path, Thread] = {}
         self._of_programs: list[Thread] = []
         self._load = os.open("/proc/loadavg", os.O_RDONLY)
@@ -129,8 +131,9 @@ def threads_under(pid: int | str) -> Iterator[Path]:
         with suppress(FileNotFoundError, ProcessLookupError):
             for thread in Path(f"/proc/{process}/task").iterdir():
                 yield thread
-                for child in _read(thread / "children").split() if LISTS_CHILDREN else ():
-                    yield from threads_under(child)
+                if LISTS_CHILDREN:
+                    for child in _read(thread / "children").split():
+                        yield from threads_under(child)
 
 
 def _started_by(launcher: int) -> Iterator[Path]:

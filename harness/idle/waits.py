@@ -40,7 +40,9 @@ class IdleTime:
     """The skipping of one run. Without the option it does nothing. Times are those of the run."""
 
     def __init__(self, phases: Phases, cluster: ProcessCluster) -> None:
-        self._phases, self._cluster, self._skipper = phases, cluster, cluster.skipper
+        self._phases = phases
+        self._cluster = cluster
+        self._skipper = cluster.skipper
         self._leg: Skip | None = None
         """The leg that is under way: its start, its planned end, and what had been skipped before it."""
         self._next_leg = 0
@@ -54,7 +56,9 @@ class IdleTime:
 
     def turn(self, since: int, until: int, *, under_fault: bool = False) -> None:
         """Do a little of skipping a wait that began at `since`, up to `until` at most. Call it often."""
-        skipper, interpreter, now = self._skipper, self._phases.interpreter, self._cluster.now()
+        skipper = self._skipper
+        interpreter = self._phases.interpreter
+        now = self._cluster.now()
         if skipper is None:
             return
         if not since + TRUE_START <= now < until:
@@ -109,9 +113,11 @@ class IdleTime:
 
     def _skip(self, until: int) -> None:
         """Skip idle time up to `until`, for one turn of true time or until an event."""
-        cluster, skipper = self._cluster, self._skipper
+        cluster = self._cluster
+        skipper = self._skipper
         assert skipper is not None
-        before, give_up = skipper.skipped, cluster.clock() + TURN
+        before = skipper.skipped
+        give_up = cluster.clock() + TURN
         while (
             cluster.now() < until and cluster.clock() < give_up and not (cluster.events or skipper.obstacle)
         ):
@@ -130,7 +136,8 @@ class IdleTime:
         if skipped := self._skipper.skipped - self._leg.skipped:
             self._cluster.skips.append(Skip(self._leg.start, now, skipped))
         self._skipper.rest()
-        self._leg, self._next_leg = None, now + ASKING
+        self._leg = None
+        self._next_leg = now + ASKING
         self._phases.interpreter.is_held = False
 
     def _check_progress(self, now: int) -> None:

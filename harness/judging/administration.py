@@ -79,7 +79,8 @@ def _versions(run: Run, changed: AdministeredSet, node: str) -> list[Version]:
     notes = [note for note in run.known(changed.note) if groups.get(note.node) == groups.get(node)]
     versions: dict[int, Version] = {}
     for note in sorted(notes, key=lambda note: note.time):
-        number, elements = note.fields.get(changed.number), note.fields.get(changed.elements)
+        number = note.fields.get(changed.number)
+        elements = note.fields.get(changed.elements)
         if type(number) is int and isinstance(elements, list | tuple):
             margin = run.margins.get(note.node, 0)
             noted = Version(number, elements, note.time - margin - note.margin, note.time + margin, note)
@@ -92,7 +93,8 @@ def _refute(
     request: Mapping[str, Any], outcome: Mapping[str, Any], changed: AdministeredSet, versions: list[Version]
 ) -> Violation | None:
     """Return the violation if no version that may have been in force agrees with a confirmation."""
-    element, adds = request.get(changed.argument), request["type"] == changed.add
+    element = request.get(changed.argument)
+    adds = request["type"] == changed.add
     oldest = max((version.number for version in versions if version.latest < outcome["asked_at"]), default=0)
     possible = [
         version

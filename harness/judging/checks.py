@@ -181,7 +181,8 @@ def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     bound = simulated_patience(resolved.system.recovery)
     if not recorded.certain or recorded.ended < bound:
         return []
-    changes, ended = membership_changes(recorded.records, recorded.ended), recorded.ended
+    changes = membership_changes(recorded.records, recorded.ended)
+    ended = recorded.ended
     spans = healthy_spans(
         recorded.errors, recorded.members, resolved.system, ended, least=bound, membership=changes
     )

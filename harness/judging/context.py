@@ -64,6 +64,7 @@ def context_of(
     began = injection_times(faults, history)
     every = [_fault(each, began[each.id]) for each in faults if each.id in began]
     every += [_crash(*each) for each in crashes]
+    cited_notes = notes if notes and places else {}
     return {
         **({"mishaps": mishaps.to_json()} if mishaps and violations else {}),
         **({"size": size} if size and violations else {}),
@@ -71,7 +72,7 @@ def context_of(
         "operations": list(_operations(history, drawn, cited, lines)),
         "notes": [
             {"node": note.node, "line": note.line, "time": _seconds(note.time)}
-            for of_node in (notes.values() if notes and places else ())
+            for of_node in cited_notes.values()
             for note in of_node
             if (note.node, note.line) in places
         ],
@@ -168,7 +169,8 @@ def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
 def cut_in_words(links: Collection[tuple[str, str]]) -> str:
     """Describe cut links, such as "n1 cut off from n2 and n3" or "n1 can't send to n2"."""
     if all((target, source) in links for source, target in links):
-        clauses, mentioned = [], set[str]()
+        clauses = []
+        mentioned = set[str]()
         for sources, targets in _by_targets(links):
             if left := [each for each in targets if each not in mentioned]:
                 clauses.append(f"{listed(sources)} cut off from {listed(left)}")

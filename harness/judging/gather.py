@@ -50,7 +50,8 @@ READING_STEPS = ("r", "rp", "count")
 
 def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     """Return the fields of `Facts` that follow from what was run."""
-    workload, members = resolved.workload, resolved.members(spec)
+    workload = resolved.workload
+    members = resolved.members(spec)
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
     claims["has_hosts"] = bool(spec.hosts)
@@ -81,14 +82,16 @@ class Homes:
     def __init__(self, spec: RunSpec, resolved: Resolved, moves: Sequence[int]) -> None:
         self.are_named = can(resolved.system, OWN_CLIENT)
         self._nodes = resolved.served(spec)
-        self._threads, self._moves = spec.concurrency, moves
+        self._threads = spec.concurrency
+        self._moves = moves
 
     def of(self, process: int, invoked: int, completion: Mapping[str, Any]) -> str:
         """Return the home of the operation that a process invoked at a time, given its last line."""
         if self.are_named and "node" in completion:
             return intern(str(completion["node"]))
         # Threads are dealt out to the nodes in turn, and each move deals them out again from where it ended.
-        thread, moves_so_far = process % self._threads, bisect_right(self._moves, invoked)
+        thread = process % self._threads
+        moves_so_far = bisect_right(self._moves, invoked)
         return self._nodes[(moves_so_far * self._threads + thread) % len(self._nodes)]
 
 
@@ -142,13 +145,17 @@ def stored_facts(
 
 def _stored_attempts(history: History, homes: Homes, *, is_old: bool) -> Iterator[Attempt]:
     """Yield the same as `attempt_of`, but from the columns: to build each `Operation` takes much longer."""
-    origins, unknown = _origins(history) if homes.are_named else [], _Origin()
-    functions, keys, errors = history.functions, history.keys, history.errors
+    origins = _origins(history) if homes.are_named else []
+    unknown = _Origin()
+    functions = history.functions
+    keys = history.keys
+    errors = history.errors
     times = history.time, history.end_time, history.invoke, history.complete
     rows = zip(history.process, history.f, history.key, history.status, *times, strict=True)
     for index, (process, f, key, status, time, end_time, position, completion) in enumerate(rows):
         origin = origins[completion] if 0 <= completion < len(origins) else unknown
-        invoked, error = 0 if time == NO_TIME else time, errors.get(index)
+        invoked = 0 if time == NO_TIME else time
+        error = errors.get(index)
         yield Attempt(
             node=origin.node or homes.of(process, invoked, {}),
             f=functions[f],
@@ -176,7 +183,8 @@ class _Origin(Struct, frozen=True, gc=False, rename={"is_mistake": ADAPTERS_MIST
 def _origins(history: History) -> list[_Origin]:
     """Read the file of a run's history again, and return the origin of the entry at each position."""
     decode = Decoder(_Origin).decode
-    origins, shared = [], dict[_Origin, _Origin]()
+    origins = []
+    shared = dict[_Origin, _Origin]()
     with suppress(OSError), Path(history.source).open("rb") as file:
         for line in filterfalse(bytes.isspace, file):
             try:

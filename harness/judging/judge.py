@@ -104,10 +104,13 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
         edited = altered(directory, record) if damaged else ""
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
-    outcome, history, notes = run.outcome, run.history, run.notes
+    outcome = run.outcome
+    history = run.history
+    notes = run.notes
     recorded, judgement = _check(run, timeout, max_memory_mb, step)
     step.progress = "measuring what was tested (step 4 of 4)"
-    draft, optional = _draft(run, judgement, edited), OptionalSteps()
+    draft = _draft(run, judgement, edited)
+    optional = OptionalSteps()
     for amend in amendments(run):
         amend(run, draft)
     results, measurements = draft.results, draft.measurements
@@ -199,11 +202,13 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
 
 def _with_harmful_files(verdict: Verdict, directory: RunDirectory) -> Verdict:
     """Say anew what the power cuts lost, now that the violations name the files that matter."""
-    outcome, context = read_record(directory, as_it_was=True).outcome, verdict.context or {}
+    outcome = read_record(directory, as_it_was=True).outcome
+    context = verdict.context or {}
     strike = last_strike(outcome.faults, verdict.violations, _history(directory, None)) if outcome else None
     if strike is None or "strike" not in context:
         return verdict
-    outdated, current = " ".join(context["strike"]["lost"]), " ".join(strike["lost"])
+    outdated = " ".join(context["strike"]["lost"])
+    current = " ".join(strike["lost"])
     remarks = [current if remark == outdated else remark for remark in verdict.remarks]
     return replace(verdict, context={**context, "strike": strike}, remarks=[*filter(None, remarks)])
 
@@ -238,7 +243,9 @@ def _check(
 
 
 def _for_checkers(run: StoredRun, facts: Facts) -> RecordedRun:
-    spec, outcome, members = run.spec, run.outcome, run.resolved.members(run.spec)
+    spec = run.spec
+    outcome = run.outcome
+    members = run.resolved.members(run.spec)
     return RecordedRun(
         history=run.history,
         members=members,
@@ -272,7 +279,8 @@ def _draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
 def _context(
     run: StoredRun, judgement: Judgement, violations: Sequence[Violation], optional: OptionalSteps
 ) -> dict[str, Any]:
-    outcome, strike = run.outcome, None
+    outcome = run.outcome
+    strike = None
     if outcome.ending:
         strike = optional.take("The last crash", lambda: last_strike(outcome.faults, violations, run.history))
     context = context_of(
@@ -290,7 +298,10 @@ def _context(
 
 def _in_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
     """Return the results of the checks, with what only the run knows: its logs, nodes and faults."""
-    facts, outcome, history, directory = judgement.facts, run.outcome, run.history, run.directory
+    facts = judgement.facts
+    outcome = run.outcome
+    history = run.history
+    directory = run.directory
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
     if run.spec.mix is not UNSET:  # older runs keep their findings' IDs
         results = [unless_one_node_was_read(facts, result) for result in results]
@@ -328,7 +339,8 @@ def _sensitivity(
     history: History, resolved: Resolved, results: Sequence[CheckResult], spec: RunSpec
 ) -> dict[str, Any] | None:
     """Measure how many simulated bugs a valid history would have caught."""
-    result, model = results[0], resolved.model
+    result = results[0]
+    model = resolved.model
     # A search makes many dense runs, and this would be a third of their cost.
     if spec.plan.dense or model is None or result.checker not in LINEARIZABLE:
         return None

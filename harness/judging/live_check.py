@@ -120,7 +120,8 @@ def _watch(pipe: Connection) -> None:
 def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
     """Return a function that reads the newly appended lines and returns the first violation."""
     spec = read_record(RunDirectory(directory)).spec
-    resolved, began = resolve(spec), origin / SECOND
+    resolved = resolve(spec)
+    began = origin / SECOND
     checker = LiveChecker(resolved, resolved.members(spec), timeout=CHECK_TIMEOUT_SECONDS)
     origins = {node: host.origin for host in clocks for node in host.nodes}
     lines = _appended(directory / "history.jsonl")
@@ -169,7 +170,8 @@ class LiveChecker:
             each for each in resolved.promises if type(each).check_so_far is not Promise.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
-        self._members, self._timeout = members, timeout
+        self._members = members
+        self._timeout = timeout
 
     def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
         """Append new history lines."""

@@ -120,7 +120,8 @@ def _final_reads_begin(history: History) -> float:
 
 def _ok_times(history: History, before: float) -> tuple[list[int], list[int]]:
     """Return invocation and completion times of the ok operations that have both."""
-    starts, ends = [], []
+    starts = []
+    ends = []
     for status, start, end in zip(history.status, history.time, history.end_time, strict=True):
         if status == OK and NO_TIME not in (start, end) and start < before:
             starts.append(start)

@@ -17,7 +17,8 @@ GATES_OF_SERVICE = ("served-during-faults", "served-after-faults", "served-while
 
 def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]:
     """Return the fields `outage` and `busy` of a verdict's context (`context.py`), where they apply."""
-    facts, ending = judgement.facts, judgement.facts.ending
+    facts = judgement.facts
+    ending = judgement.facts.ending
     if ending is None:
         return {}
     context: dict[str, Any] = {"busy": busy} if (busy := ending.starved or ending.busy) else {}

@@ -64,7 +64,8 @@ def signed(
     first_fault = min(injected.values(), default=None)
     violations = []
     for violation in result.violations:
-        evidence, known = violation.evidence, shrunk.get(violation.kind, {})
+        evidence = violation.evidence
+        known = shrunk.get(violation.kind, {})
         signature: dict[str, Any] = {"shape": _shape(evidence)}
         if (seen := _seen(evidence, history)) is not None:
             signature["seen"] = seen

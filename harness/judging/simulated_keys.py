@@ -72,7 +72,8 @@ def _proves(refused: Sequence[Attempt], attempts: Sequence[Attempt], bound: int)
     """Return whether these reads went on for long enough, while other keys were served."""
     if len(refused) < (MIN_ABORTS if any(each.is_abort for each in refused) else MIN_REFUSALS):
         return False
-    first, last = refused[0].invoked, refused[-1].invoked
+    first = refused[0].invoked
+    last = refused[-1].invoked
     if last - first < bound or any(b.invoked - a.ended > bound // 2 for a, b in pairwise(refused)):
         return False
     served = [each.invoked for each in attempts if each.status == "ok" and first <= each.invoked <= last]

@@ -61,13 +61,15 @@ def lost_with_their_node(history: History, homes: Sequence[str], reaches: Sequen
 
     A client may not repeat such a request elsewhere, so it says nothing about the other nodes.
     """
+    if not homes:
+        return set()
     went_down: dict[str, list[int]] = {home: [] for home in homes}
     for before, after in pairwise(reaches):
         for node in went_down.keys() & ({*after.silent} - {*before.silent}):
             went_down[node].append(after.time)
     return {
         op.index
-        for op in (history if homes else ())
+        for op in history
         if op.status == "info" and op.time is not None and op.end_time is not None
         if any(op.time <= time <= op.end_time for time in went_down[homes[op.process % len(homes)]])
     }

@@ -40,7 +40,8 @@ def stale_reads(history: History) -> Iterator[Operation]:
     of_value: dict[tuple[int, Hashable], list[tuple[float, float]]] = defaultdict(list)
     for write in history:
         if write.f in ("write", "put", "cas") and write.status != "fail" and write.applied:
-            key, value = history.key[write.index], write.value[-1] if write.f == "cas" else write.value
+            key = history.key[write.index]
+            value = write.value[-1] if write.f == "cas" else write.value
             end = write.complete if write.status == "ok" and write.complete else inf
             of_key[key].append((end, write.invoke))
             of_value[key, freeze(value)].append((write.invoke, end))

@@ -62,7 +62,8 @@ class MaelstromClient(Client):
         """Take one event at steady time `now` and return the effects, in order."""
         if type(event) is Invoke:
             self._first_msg_id = self._msg_id + 1
-            self._f, self._exchange = event.f, self.perform(event.f, event.key, event.value)
+            self._f = event.f
+            self._exchange = self.perform(event.f, event.key, event.value)
             return [SetTimer("deadline", event.deadline - now), self._go_on(None)]
         if type(event) is Received:
             return [self._replied(event.body)] if event.body.get("in_reply_to") == self._msg_id else []
@@ -83,7 +84,8 @@ class MaelstromClient(Client):
         return Send(self.preferred, {**request, "msg_id": self._msg_id})
 
     def _replied(self, reply: Body) -> Send | Complete:
-        kind, code = reply.get("type"), reply.get("code")
+        kind = reply.get("type")
+        code = reply.get("code")
         if kind == "error" and code not in self.results.get(self._type, ()):
             error = refusal(code, self.preferred, reply.get("text", ""))
             return (

@@ -46,7 +46,9 @@ class Programs(SteppedNodes):
         from ..backends.client_connections import NodeClients
         from ..backends.parts import Setup
 
-        resolved, spec, workload = self.resolved, self.spec, self.resolved.workload
+        resolved = self.resolved
+        spec = self.spec
+        workload = self.resolved.workload
         settings = _program_settings(resolved, {**resolved.system.settings, **spec.settings})
         classes: Any = resolved.classes
         launches: dict[str, Launch] = {
@@ -75,7 +77,8 @@ def launches_of_programs(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
     Raises:
         UsageError: the run needs programs to be run directly, and its nodes or faults don't allow that.
     """
-    why_not, needy = _why_not_direct(resolved, spec), _needs_the_supervisor(resolved, spec)
+    why_not = _why_not_direct(resolved, spec)
+    needy = _needs_the_supervisor(resolved, spec)
     if why_not and needy:
         raise UsageError(f"{needy} {why_not}.")
     # A class is evaluated on its host if it can be, since its command may name that host's own paths.

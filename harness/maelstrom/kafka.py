@@ -137,20 +137,24 @@ class Traffic(gen.Generator):
     def op(self, context: gen.Context) -> gen.Answer:
         if not context.free:
             return gen.PENDING, self
-        random, keys = Random(self.seed), self.keys
+        random = Random(self.seed)
+        keys = self.keys
         process = context.processes[context.free_thread()]
         value: Any
         if random.random() < 0.5:
             key, message, keys = keys.write(random)
-            f, value = "send", [["send", str(key), message]]
+            f = "send"
+            value = [["send", str(key), message]]
         elif process in self.ledger.consumers and random.random() >= 2 * REASSIGN_PROBABILITY:
-            f, value = "poll", [["poll"]]
+            f = "poll"
+            value = [["poll"]]
         else:
             chosen = random.sample(keys.live, random.randint(1, min(4, len(keys.live))))
             names = [key for key, _ in chosen]
             if keys.lifetimes:  # the busiest logs more often, and now and then a retired one
                 names = list(dict.fromkeys([keys.read(random), *names[1:]]))
-            f, value = "assign", [str(key) for key in names]
+            f = "assign"
+            value = [str(key) for key in names]
         following = replace(self, keys=keys, seed=random.getrandbits(64))
         return gen.Invocation(f, None, value, process, context.time), following
 
@@ -247,7 +251,8 @@ class Kafka(MaelstromWorkload):
         del random
 
         def polls(context: gen.Context) -> gen.Liftable:
-            give_up, last = context.time + round(options["settle"] * SECOND), self._ledger.last_sent
+            give_up = context.time + round(options["settle"] * SECOND)
+            last = self._ledger.last_sent
             work = [CatchUp({key: last[key] for key in keys}, give_up) for keys in self._ledger.batches()]
             count = len(context.processes)
             return gen.any_of(*(gen.on_threads([thread], work[thread::count]) for thread in range(count)))

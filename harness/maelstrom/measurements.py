@@ -40,10 +40,11 @@ def measure_programs(
     if counts and len(history) and all(type(each) is int for each in counts):
         measured["messages_per_operation"] = round(sum(filter(None, counts)) / len(history), 2)
     latencies = sorted(stable_latencies(history)) if issubclass(workload, Broadcast | GSet) else []
-    for name, share in QUANTILES.items() if latencies else ():
-        measured[name] = round(
-            latencies[min(len(latencies) - 1, int(share * len(latencies)))] / MILLISECOND, 3
-        )
+    if latencies:
+        for name, share in QUANTILES.items():
+            measured[name] = round(
+                latencies[min(len(latencies) - 1, int(share * len(latencies)))] / MILLISECOND, 3
+            )
     return measured
 
 

@@ -102,7 +102,8 @@ class MaelstromNode(Service):
             self.cancel("init_overdue")
 
     def _route(self, message: Message) -> None:
-        dest, body = message.dest, dict(message.body)
+        dest = message.dest
+        body = dict(message.body)
         if type(body.get("type")) is not str:
             body |= {"type": "message", TYPE: [body["type"]] if "type" in body else []}
         if message.src != self.name and not is_client(dest):

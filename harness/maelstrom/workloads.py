@@ -106,7 +106,9 @@ class Keys(NamedTuple):
 
     def write(self, random: Random) -> tuple[int, int, Keys]:
         """Return a key, a value that it never had, and the keys after that write."""
-        live, lifetimes, place = list(self.live), list(self.lifetimes), self._place(random)
+        live = list(self.live)
+        lifetimes = list(self.lifetimes)
+        place = self._place(random)
         key, writes = live[place]
         if writes + 1 < (lifetimes[place] if lifetimes else self.lifetime):
             live[place] = (key, writes + 1)
@@ -287,7 +289,8 @@ class TxnListAppend(MaelstromWorkload):
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Generator:
         """Return the endless stream of operations."""
         at_least(options, max_txn_length=1)
-        mix, longest = self.run_mix, options["max_txn_length"]
+        mix = self.run_mix
+        longest = options["max_txn_length"]
         leaning = Leaning(random.getrandbits(64)) if mix.is_wide else None
 
         def make(random: Random, state: tuple[Keys, int]) -> tuple[str, Any, tuple[Keys, int]]:

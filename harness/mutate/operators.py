@@ -52,7 +52,8 @@ def _guards(node: ast.AST) -> Iterator[Change]:
     if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And):
         yield from (_assumed(each, holds=True) for each in node.values)
     elif isinstance(node, ast.If):
-        test, leaves = node.test, isinstance(node.body[-1], EXITS)
+        test = node.test
+        leaves = isinstance(node.body[-1], EXITS)
         if not isinstance(test, ast.BoolOp):
             yield _assumed(test, holds=not leaves)
         elif isinstance(test.op, ast.Or):

@@ -261,7 +261,8 @@ def guard(arguments: Sequence[str]) -> Iterator[None]:
         names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS,
         builds=_builds(arguments),
     )
-    token, compiled = _GUARD.set(found), sys.pycache_prefix
+    token = _GUARD.set(found)
+    compiled = sys.pycache_prefix
     try:
         yield
     finally:
@@ -330,7 +331,9 @@ def code_files(root: Path) -> list[Path]:
     """List what can be imported from a file or a folder, sorted."""
     if not root.is_dir():
         return [root]
-    suffixes, found, seen = tuple(all_suffixes()), [], set()
+    suffixes = tuple(all_suffixes())
+    found = []
+    seen = set()
     for folder, inner, names in os.walk(root, followlinks=True):
         real = os.path.realpath(folder)
         if real in seen:  # a link that leads back

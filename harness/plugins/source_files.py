@@ -61,7 +61,8 @@ def line_of(source: str, error: BaseException) -> int | None:
 
 def package_of(file: Path) -> tuple[Path, str]:
     """Return the outermost package that a file is part of, or the file, and the module's name in there."""
-    parts, root = [] if file.name == "__init__.py" else [file.stem], file
+    parts = [] if file.name == "__init__.py" else [file.stem]
+    root = file
     while file.suffix.lower() != ".toml" and (folder := root.parent / "__init__.py").exists():
         root = folder.parent
         parts.insert(0, root.name)

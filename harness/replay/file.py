@@ -94,7 +94,8 @@ def read_with_code(path: Path) -> tuple[Replay, FoundCode]:
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise UsageError(f"{path} is not a replay file: its `format` is not {FORMAT!r}.")
     replayed = from_json(Replay, current_replay(document, path), str(path))
-    run, folder = run_of_replay(path), path.absolute().parent
+    run = run_of_replay(path)
+    folder = path.absolute().parent
     found = locate_code(replayed.case, stored_code(run) if run else (), run or folder, beside=folder)
     return replace(replayed, case=found.spec), found
 

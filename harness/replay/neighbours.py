@@ -32,7 +32,8 @@ RESEED_PROBABILITY, DROP_FAULT_PROBABILITY, MAX_CHANGES = 0.25, 0.05, 6
 
 def near(case: RunSpec, number: int) -> RunSpec:
     """Return the `number`-th random neighbour of a case. The cluster may be unable to run it."""
-    random, around = Random(number), Neighbourhood(case)
+    random = Random(number)
+    around = Neighbourhood(case)
     variation = around.recorded
     if random.random() < RESEED_PROBABILITY:
         variation = around.reseeded(variation, random)
@@ -72,7 +73,8 @@ class Neighbourhood:
             *((f"{override_name(at)} leaves", each.delay or 0) for at, each in enumerate(case.overrides)),
         ]
         """The first step and the duration of each triggered fault, crash and override."""
-        counted, draws = len(self._spans), case.environment.draws or {}
+        counted = len(self._spans)
+        draws = case.environment.draws or {}
         self.recorded = Variation(
             tuple(draws.get(name, case.seed) for name in case.names),
             self._instants,
@@ -82,7 +84,8 @@ class Neighbourhood:
 
     def case(self, variation: Variation) -> RunSpec:
         """Return the case that a variation describes."""
-        case, moved = self._case, dict(zip(self._instants, variation.times, strict=True))
+        case = self._case
+        moved = dict(zip(self._instants, variation.times, strict=True))
         changes = zip(variation.lengths, variation.shifts, strict=True)
         faults = []
         for each in case.plan.faults:
@@ -161,7 +164,8 @@ class Neighbourhood:
 
     def varied(self, variation: Variation, random: Random) -> Variation:
         """Change anything else at random."""
-        times, way = variation.times, random.random()
+        times = variation.times
+        way = random.random()
         if way < 0.15:
             return variation._replace(seed_offset=random.getrandbits(31))
         if way < 0.25:
@@ -174,7 +178,8 @@ class Neighbourhood:
             by = round(random.choice((-1, 1, 1)) * 10 ** random.uniform(6, 8.7))
             last = cut if random.random() < 0.25 else len(times)
             return self._at(variation, (each + by * (cut <= at <= last) for at, each in enumerate(times)))
-        one, together = random.randrange(len(variation.shifts)), random.random() < 0.3
+        one = random.randrange(len(variation.shifts))
+        together = random.random() < 0.3
         if way < 0.82:
             factor = 2 ** random.gauss(0, 0.4)
             lengths = tuple(

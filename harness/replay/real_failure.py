@@ -75,7 +75,8 @@ def passes_needed(before: Rate) -> int:
     The chance of each further pass follows Laplace's rule of succession, which allows for how little a few
     runs say about a rate. A failure that was seen once needs 13 passes.
     """
-    passes, chance = 0, 1.0
+    passes = 0
+    chance = 1.0
     while chance > MAX_CHANCE_OF_LUCK:
         chance *= (before.runs - before.failed + passes + 1) / (before.runs + passes + 2)
         passes += 1
@@ -89,8 +90,10 @@ def repeat_failure(
     seconds: float | None = None,
 ) -> Answer:
     """Repeat a failed run until there is an answer. No repetition begins after `seconds`."""
-    recorded, before = recorded_violations(directory), rate_before(directory)
-    needed, deadline = passes_needed(before), time.monotonic() + (seconds or math.inf)
+    recorded = recorded_violations(directory)
+    before = rate_before(directory)
+    needed = passes_needed(before)
+    deadline = time.monotonic() + (seconds or math.inf)
     if seconds is None and stored_record(directory).spec.endpoints:
         deadline = -math.inf  # others may use that system, so only its owner can ask for more faults
         say("A running system gets one run. To repeat it until there is an answer, give a --time-limit.")
@@ -131,18 +134,23 @@ def repeat_failure(
 
 def rate_before(directory: RunDirectory) -> Rate:
     """Count the run itself, the runs of its plan that `shrink` made, and its replays with unchanged code."""
-    record, recorded = stored_record(directory), recorded_violations(directory)
+    record = stored_record(directory)
+    recorded = recorded_violations(directory)
     shrunk = read_shrunk(directory).get(nearest(recorded)["kind"], {})
     folder = directory.path.resolve().parent
     if directory.path.name.startswith("shrunk-"):
-        failed, runs, folder = shrunk.get("failed", 0), shrunk.get("of", 0), folder.parent
+        failed = shrunk.get("failed", 0)
+        runs = shrunk.get("of", 0)
+        folder = folder.parent
     else:
         failed, runs = shrunk.get("original", (0, 0))
     if not failed:
-        failed, runs = 1, runs + 1
+        failed = 1
+        runs = runs + 1
     for other in map(RunDirectory, folder.glob(f"*-{record.spec.seed}*")):
         with suppress(UsageError):  # it is no run, or is still going on
-            again, verdict = stored_record(other), other.read("verdict.json")
+            again = stored_record(other)
+            verdict = other.read("verdict.json")
             is_replay = again.repeats.endswith(directory.path.name) and again.spec.plan == record.spec.plan
             if (
                 again.repeats
@@ -150,7 +158,8 @@ def rate_before(directory: RunDirectory) -> Rate:
                 and verdict["valid"] != "unknown"
                 and not may_differ(record, again)
             ):
-                failed, runs = failed + _recurs(recorded, verdict["violations"]), runs + 1
+                failed = failed + _recurs(recorded, verdict["violations"])
+                runs = runs + 1
     return Rate(failed, runs)
 
 
@@ -163,7 +172,8 @@ def may_differ(one: RunRecord, other: RunRecord) -> bool:
         return True
     if {file.sha256 for file in one.code} != {file.sha256 for file in other.code}:
         return True
-    before, after = _versions(one), _versions(other)
+    before = _versions(one)
+    after = _versions(other)
     return any(before[name] != after[name] for name in before.keys() & after.keys())
 
 
@@ -173,10 +183,11 @@ def _versions(record: RunRecord) -> dict[tuple[str, ...], str]:
         ("revision",): record.revision,
         ("libraries",): " ".join(record.libraries),
     }
-    for program in record.outcome.programs if record.outcome else ():
-        facts = {"version": program.version, "image": program.image, "digest": program.digest}
-        for name, value in (facts | program.executed).items():
-            versions[program.node, program.stage, name] = value
+    if record.outcome:
+        for program in record.outcome.programs:
+            facts = {"version": program.version, "image": program.image, "digest": program.digest}
+            for name, value in (facts | program.executed).items():
+                versions[program.node, program.stage, name] = value
     return {name: value for name, value in versions.items() if value}
 
 
@@ -188,5 +199,6 @@ def _are_alike(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     """Compare two violations as the findings of one run are compared. The faults are the same anyway."""
     if old["kind"] != new["kind"] or not all(SIGNATURE in one.get("evidence", {}) for one in (old, new)):
         return bool(old["kind"] == new["kind"])
-    before, after = grouped_shape(old), grouped_shape(new)
+    before = grouped_shape(old)
+    after = grouped_shape(new)
     return before == after if old["kind"] == "CRASH" else blamed_in(before) == blamed_in(after)

@@ -160,7 +160,8 @@ def retest(
         UsageError: it does not fit the code any more; the sentence says what differs.
         HarnessError: a node raised before it was first ready.
     """
-    began, first = process_time(), repeat(replayed, bugs=bugs)
+    began = process_time()
+    first = repeat(replayed, bugs=bugs)
     if first.assessment.kinds:
         return Regression("reproduced", first)
     if first.same:
@@ -210,8 +211,11 @@ class _Search:
     """Tries other seeds and varies the best runs. A run is aligned as long as that brings it closer."""
 
     def __init__(self, replayed: Replay, first: Repetition) -> None:
-        self._replayed, self._first = replayed, first
-        self._resolved, self._around, self._random = resolve(first.case), Neighbourhood(first.case), Random(0)
+        self._replayed = replayed
+        self._first = first
+        self._resolved = resolve(first.case)
+        self._around = Neighbourhood(first.case)
+        self._random = Random(0)
         self._last = _Tried(self._around.recorded, self._following(first.case, first.outcome))
         self._to_beat = -1.0
         """The share of the run that the last one was aligned from."""
@@ -270,7 +274,8 @@ class _Search:
         A fix may rightly refuse an operation in this scenario, such as a read on a deposed leader. It must
         still serve that operation without faults.
         """
-        tally, case = deepcopy(self._tally), self._first.case
+        tally = deepcopy(self._tally)
+        case = self._first.case
         if self.is_gone and conclude_runs(tally).valid is not True:
             plan = Plan(case.plan.seed, CALM_SECONDS, 0.0)
             calm = structs.replace(case, plan=plan, operations=None, crash_points=(), overrides=())
@@ -287,7 +292,8 @@ class _Search:
         return RunResult(system=self._resolved.system.name, started="", verdict="valid", functions=functions)
 
     def _next(self) -> Variation:
-        last, random = self._last, self._random
+        last = self._last
+        random = self._random
         aligned = self._around.aligned(last.variation, last.following.times)
         promising = last.following.share >= self.best[-1].following.share / 2
         if promising and last.following.share > self._to_beat and aligned not in self._seen:

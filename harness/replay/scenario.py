@@ -60,7 +60,8 @@ class Following(NamedTuple):
 
 def scenario_of(case: RunSpec, outcome: SimulatedOutcome) -> tuple[ScenarioEvent, ...]:
     """Return the steps of a run that kept its trace."""
-    happened, steps = _happened(case, outcome), []
+    happened = _happened(case, outcome)
+    steps = []
     before: Mapping[str, int] = {}
     for phase, times in happened.items():
         for what, at in times.items():
@@ -176,7 +177,8 @@ def _of_nodes(case: RunSpec, outcome: SimulatedOutcome) -> Iterator[tuple[int, s
 
 def _of_clients(outcome: SimulatedOutcome) -> Iterator[tuple[int, str]]:
     """Yield when each operation began, and when and how it ended."""
-    numbers, running = count(1), {}
+    numbers = count(1)
+    running = {}
     for line in outcome.lines:
         if line["type"] == "invoke":
             running[line["process"]] = name = f"operation {next(numbers)} ({line['f']})"

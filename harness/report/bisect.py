@@ -63,7 +63,8 @@ def commands(answer: Answer, replay: Path, options: Sequence[str] = ()) -> list[
     """Return the two commands that show the difference, if a commit is named."""
     if answer.commit is None:
         return []
-    name, file = answer.commit[:HASH_CHARS], shlex.quote(str(replay))
+    name = answer.commit[:HASH_CHARS]
+    file = shlex.quote(str(replay))
     return [
         f"splitbrain replay {file} --revision {each} {shlex.join(options)}".rstrip()
         for each in (name, f"{name}^")

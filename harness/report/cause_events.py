@@ -72,8 +72,10 @@ class _StepDescriber:
 
     def between(self, before: int, after: int) -> list[tuple[int, str]]:
         """Return timed descriptions of the faults and requests between two steps, and of the later step."""
-        first, last = self._steps[before] + 1, self._steps[after]
-        since, until = self._entries[max(0, first - 1)].time, self._entries[last].time
+        first = self._steps[before] + 1
+        last = self._steps[after]
+        since = self._entries[max(0, first - 1)].time
+        until = self._entries[last].time
         told = [
             (each.time, each.text)
             for each in incident_sentences(self._events)
@@ -123,7 +125,8 @@ class _StepDescriber:
 
     def _did(self, at: int) -> list[str]:
         """Describe the notes and messages of the step that begins at a trace entry."""
-        node, end = self._entries[at].node, at + 1
+        node = self._entries[at].node
+        end = at + 1
         while (
             end < len(self._entries)
             and self._entries[end].node == node

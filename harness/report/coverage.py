@@ -51,7 +51,8 @@ def render_coverage(coverage: Mapping[str, Any], *, table: bool = False) -> list
 
     Only a sample of the runs is counted, so missed milestones are not reported: others may have seen them.
     """
-    rules, width = coverage["rules"], terminal_width()
+    rules = coverage["rules"]
+    width = terminal_width()
     if not rules:
         return []
     never = ", ".join(name for name in coverage["unreached"] if name in rules)

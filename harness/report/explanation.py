@@ -89,11 +89,13 @@ def further_cycles(verdict: Mapping[str, Any], history: History, width: int) -> 
     """Explain the anomalies of transactions beyond the one of each class that the checker reports."""
     from .witness.further import SECONDS_IF_ASKED, anomalies_of
 
-    anomalies, lines = anomalies_of(verdict, history, SECONDS_IF_ASKED), []
-    for violation in anomalies.further if anomalies else ():
-        lines += wrap(f"Also: {violation['summary']}", width, rest=GAP)
-        for sentence in violation["evidence"].get("explanation", ()):
-            lines += wrap(sentence, width, f"{GAP}- ")
+    anomalies = anomalies_of(verdict, history, SECONDS_IF_ASKED)
+    lines = []
+    if anomalies:
+        for violation in anomalies.further:
+            lines += wrap(f"Also: {violation['summary']}", width, rest=GAP)
+            for sentence in violation["evidence"].get("explanation", ()):
+                lines += wrap(sentence, width, f"{GAP}- ")
     if anomalies and not anomalies.is_all:
         lines.append("The history may have more anomalies than these.")
     return lines

@@ -59,7 +59,8 @@ def render_campaign(
     `verbose` adds milestones and rule coverage, and `table` how often each rule ran under each fault.
     """
     width = terminal_width()
-    head, inner = headline(verdict, width), width - len(GAP)
+    head = headline(verdict, width)
+    inner = width - len(GAP)
     limits = [*_searched(verdict, inner), *_undecided(verdict["undecided"], inner)]
     if verdict["unrepeated"]:
         limits += wrap(f"Violations that did not repeat: {_seeds(verdict['unrepeated'])}.", inner)

@@ -30,7 +30,8 @@ MAX_CHANGED_LINES = 400
 
 def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
     """Return what `finding.html` needs, apart from the finding's runs."""
-    folder, changes = folder_in_store(store, finding), changes_before(store, finding)
+    folder = folder_in_store(store, finding)
+    changes = changes_before(store, finding)
     changed = read_changes(changes).splitlines() if changes else []
     violation = _witness(folder, finding.kind) if folder else None
     return {

@@ -41,7 +41,8 @@ def heading_of(finding: Finding) -> str:
 
 def state_of(finding: Finding) -> str:
     """Describe the state of a finding, with its marks."""
-    remark, night = finding.remark, finding.nights[-1] if finding.nights else None
+    remark = finding.remark
+    night = finding.nights[-1] if finding.nights else None
     why = f" ({remark.why})" if remark.why else ""
     gone = last_gone(finding.nights)
     gone_at = sighting(Sighting(gone.started, gone.revision)) if gone else ""
@@ -150,7 +151,8 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
     width = terminal_width()
     rows = rows_of(finding)
     rows += [("folder", str(folder))] if (folder := folder_of(finding)) else []
-    longest, story = max(len(name) for name, _ in rows), read_story(finding.replay)
+    longest = max(len(name) for name, _ in rows)
+    story = read_story(finding.replay)
     return joined(
         [
             [heading_of(finding), f"{finding.id}  {kind_in_words(finding.kind)}"],

@@ -129,7 +129,9 @@ def _labels(history: History, chosen: range) -> Iterator[str]:
     """Yield the label of each operation. Labels are cached, since they take most of the time here."""
     cache: dict[tuple[Any, ...], str] = {}
     for index in chosen:
-        value, result, applied = history.values[index], history.results[index], index not in history.unapplied
+        value = history.values[index]
+        result = history.results[index]
+        applied = index not in history.unapplied
         plain = (history.f[index], history.status[index], applied, value, result)
         # Only numbers and strings are safe cache keys: True equals 1, and lists are unhashable.
         known = type(value) in _PLAIN and type(result) in _PLAIN
@@ -180,13 +182,15 @@ def time_text(history: History, time: int | None) -> str:
 
 def _times(history: History, part: slice) -> dict[str, Any]:
     """Return the start and duration of each operation, if all starts were recorded and are in order."""
-    begins, ends = history.time[part], history.end_time[part]
+    begins = history.time[part]
+    ends = history.end_time[part]
     # Jepsen's threads take their time stamps before they log them, so these may be a little out of order.
     latest = list(accumulate(begins, max))
     lag = max((most - begin for most, begin in zip(latest, begins, strict=True)), default=0)
     if NO_TIME in begins or (lag and lag > MAX_LAG_SHARE * (latest[-1] - latest[0])):
         return {"time": None, "length": None}
-    origin, unit = origin_of(history), 1 if has_ticks(history) else MICROSECOND
+    origin = origin_of(history)
+    unit = 1 if has_ticks(history) else MICROSECOND
     starts = [(begin - origin) // unit for begin in latest]
     lengths = [
         -1 if end in (NO_TIME, LAST) else max(0, (end - origin) // unit - begin)
@@ -206,9 +210,12 @@ def fault_spans(
     has_phases = any(isinstance(line.get("value"), dict) and "phase" in line["value"] for line in nemesis)
     names = set() if has_phases else {str(line.get("f")) for line in nemesis}  # Jepsen's are paired by name
     for line in nemesis:
-        name, position, value = printable(str(line.get("f"))), line["position"], line.get("value")
+        name = printable(str(line.get("f")))
+        position = line["position"]
+        value = line.get("value")
         fields = value if isinstance(value, dict) else {}
-        identity, time = str(fields.get("id")), line.get("time")
+        identity = str(fields.get("id"))
+        time = line.get("time")
         moment = (time - origin) // MICROSECOND if isinstance(time, int) else None
         ended = [each for each in begun if _ends(name, each)] if names else []
         if ended:

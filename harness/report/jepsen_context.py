@@ -90,7 +90,8 @@ def _with_logged_times(history: History, cluster: Cluster) -> History | None:
         positions[str(operation.process)] += [end for end in ends if end is not None]
     # An exception ends its process, and is logged in another form.
     crashed = {str(operation.process) for operation in history if operation.status == "info"}
-    first, times = next(iter(cluster.logged.values()))[0], {}
+    first = next(iter(cluster.logged.values()))[0]
+    times = {}
     for process, of_process in positions.items():
         logged = cluster.logged.get(process, ())
         if len(logged) != len(of_process) and (process not in crashed or len(logged) != len(of_process) - 1):
@@ -165,7 +166,8 @@ def _named_nodes(value: Any, nodes: Sequence[str]) -> list[str]:
 
 def _in_common(history: History, faults: Sequence[Mapping[str, Any]], cluster: Cluster | None) -> str:
     """Count the stale reads of the whole history, and say where they were."""
-    reads, origin = list(stale_reads(history)), origin_of(history)
+    reads = list(stale_reads(history))
+    origin = origin_of(history)
     if len(reads) < 2:
         return ""
     total = f"At least {len(reads):,} reads in the history are stale"

@@ -88,7 +88,8 @@ def _of_verdict(verdict: Mapping[str, Any]) -> JunitCase:
     details = [str(each["summary"]) for each in verdict["violations"]]
     name = path.name
     if verdict.get("run") and (tested := _what_ran(Path(verdict["run"]))):
-        name, details = tested, [f"Run {verdict['run']}.", *details]
+        name = tested
+        details = [f"Run {verdict['run']}.", *details]
     return JunitCase(str(path.parent), name, outcome, _message(verdict), details, float(verdict["seconds"]))
 
 

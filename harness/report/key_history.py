@@ -59,7 +59,8 @@ def key_history(
         }
         for op in shown
     ]
-    begin, end = (shown[0].time or 0) / SECOND, max(op.end_time or op.time or 0 for op in shown) / SECOND
+    begin = (shown[0].time or 0) / SECOND
+    end = max(op.end_time or op.time or 0 for op in shown) / SECOND
     during = [fault for fault in faults if fault["began"] <= end and (fault["ended"] or end) >= begin]
     return {"key": every[0].key, "of": len(every), "operations": operations, "faults": during}
 

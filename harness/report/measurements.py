@@ -44,7 +44,9 @@ def sensitivity_lines(score: Mapping[str, Any] | None, width: int, *, details: b
     """Say how many simulated bugs the history would have caught; with `details`, which it would miss."""
     if not score:
         return
-    caught, tried, silent = score["caught"], score["bugs"], score["no_effect"]
+    caught = score["caught"]
+    tried = score["bugs"]
+    silent = score["no_effect"]
     if not tried:
         told = (
             f"none of {plural(silent, 'simulated bug')} had a visible effect, so none would have been caught"

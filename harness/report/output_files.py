@@ -110,7 +110,8 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
         from .history_data import has_ticks, origin_of
 
         operations = context_of(verdict.violations, verdict.history)["operations"]
-        origin, is_unknown = origin_of(verdict.history) / 1e9, has_ticks(verdict.history)
+        origin = origin_of(verdict.history) / 1e9
+        is_unknown = has_ticks(verdict.history)
         lines = quoted(verdict.history, [each["position"] for each in operations])
         for each in operations:
             each.update({"quoted": lines[each["position"]]} if each["position"] in lines else {})

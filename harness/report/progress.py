@@ -101,7 +101,8 @@ class LiveLine:
         self._line = line
         is_wanted = self._on_terminal or state != self._shown_state or elapsed >= self._due_unchanged
         if at_once or (is_wanted and elapsed >= self._due):
-            self._shown_state, self._due_unchanged = state, elapsed + UNCHANGED_LOG_LINE_SECONDS
+            self._shown_state = state
+            self._due_unchanged = elapsed + UNCHANGED_LOG_LINE_SECONDS
             self._due = elapsed + self._interval
             self._draw()
 

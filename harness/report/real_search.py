@@ -97,7 +97,8 @@ def _cleared(suspicions: Sequence[Mapping[str, Any]]) -> list[str]:
 
 def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[str], list[str]]:
     """Return a paragraph for each reason why runs decided nothing, and where a run of each is."""
-    lines, places = [], []
+    lines = []
+    places = []
     for group in reasons:
         seeds = f"seed{'s' * (group['runs'] > 1)} {', '.join(map(str, group['seeds'][:MAX_SEEDS_LISTED]))}"
         lines += wrap(
@@ -207,12 +208,15 @@ def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]]
 
 def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> str:
     """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
-    kind, runs, faults = shrunk["kind"], plural(shrunk["runs"], "run"), shrunk["faults"]
+    kind = shrunk["kind"]
+    runs = plural(shrunk["runs"], "run")
+    faults = shrunk["faults"]
     if not shrunk["repeated"]:
         return f"{kind} did not recur in {runs}, so the plan is unchanged. Try a longer {option}."
     further = f"a longer {option} may find a smaller plan"
     effort = f"({runs}; {'no smaller plan failed reliably' if shrunk['complete'] else further})"
-    before, after = size_in_words(shrunk["before"]), size_in_words(shrunk["after"], faults)
+    before = size_in_words(shrunk["before"])
+    after = size_in_words(shrunk["after"], faults)
     failed, tried = shrunk["original"]
     lines = [
         f"Shrunk from {before} to {after} {effort}."
@@ -276,7 +280,8 @@ def on_ext4(shrunk: Mapping[str, Any]) -> str:
 
 
 def _fault(fault: Mapping[str, Any]) -> str:
-    target, when = fault.get("target"), fault.get("when")
+    target = fault.get("target")
+    when = fault.get("when")
     named = target if isinstance(target, str) else ", ".join(target or ())
     parameters = (f"{name} {value}" for name, value in fault.get("parameters", {}).items())
     details = ", ".join(filter(None, [named, *parameters]))

@@ -90,7 +90,8 @@ def story_of(verdict: Mapping[str, Any], violation: Mapping[str, Any] | None = N
     """Return the story of a violation, by default the first shown, in a real run or a Jepsen folder."""
     if not verdict.get("violations"):
         return None
-    violation, context = violation or clearest_first(verdict["violations"])[0], verdict.get("context") or {}
+    violation = violation or clearest_first(verdict["violations"])[0]
+    context = verdict.get("context") or {}
     if not verdict.get("run"):
         if "logs" not in context:
             return None
@@ -136,7 +137,8 @@ def tell(
     leaders: Sequence[Row] = (),
 ) -> RealStory | None:
     """Merge a violation with the logs and the changes of leader. None: its time is not known."""
-    witness, title = witness_of(violation, context), printable(title_of(violation))
+    witness = witness_of(violation, context)
+    title = printable(title_of(violation))
     if witness.moment is None:
         return None
     rows = list(_evidence(witness, witness.moment)) or [Row(witness.moment, "", title, "witness")]
@@ -157,7 +159,8 @@ def tell(
     during += [
         line for line in logged if 0 < line.time - last < LEAD_SECONDS and closeness(line) == NAMES_A_VALUE
     ]
-    room, events = max(MIN_LOG_ROWS, ROWS - len(rows)), [row.time for row in rows]
+    room = max(MIN_LOG_ROWS, ROWS - len(rows))
+    events = [row.time for row in rows]
     chosen = most_telling(during, logged, room, closeness, events)
     remarks = list(_gaps(by_log, witness))
     if len(chosen) < len(during):
@@ -209,7 +212,8 @@ def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
 
 def _closeness(violation: Mapping[str, Any], witness: WitnessView) -> Callable[[LogLine], int]:
     """Return how closely a line belongs to a violation. A key that is a number would match by chance."""
-    blamed, key = witness.blamed, str(witness.key)
+    blamed = witness.blamed
+    key = str(witness.key)
     operations = (violation.get("evidence") or {}).get("operations", ())
     values = [op[name] for op in operations for name in ("value", "result") if op.get(name) is not None]
     wanted = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())

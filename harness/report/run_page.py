@@ -80,7 +80,8 @@ def report_page(directory: RunDirectory) -> str:
     Raises:
         UsageError: the files of the run can't be read.
     """
-    target, stored = directory.path / REPORT, None
+    target = directory.path / REPORT
+    stored = None
     with suppress(OSError):
         sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
         if all(target.stat().st_mtime >= each.stat().st_mtime for each in sources):
@@ -145,6 +146,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     verdict = {**with_stored_context(verdict, history, notes, faults), "run": str(directory.path)}
     stories = map(read_story, (*reversed(shrunk_runs(directory.path)), directory.path))
     moment = violation_time(verdict)
+    skips = outcome.skips if outcome else ()
     run = {
         "ended": max(1, ended // MICROSECOND),
         "lanes": lanes(
@@ -153,7 +155,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
             resolved.system.leaders if resolved else LEADERS,
             ended,
         ),
-        "skips": [[time // MICROSECOND for time in skip] for skip in (outcome.skips if outcome else ())],
+        "skips": [[time // MICROSECOND for time in skip] for skip in skips],
         "moment": moment and moment // MICROSECOND,
         **notes_data(notes, moment),
     }
@@ -297,7 +299,8 @@ def _as_judged(records: Sequence[FaultRecord], verdict: Mapping[str, Any]) -> li
 def _faults(
     records: Sequence[FaultRecord], history: History, recoveries: Sequence[Mapping[str, Any]]
 ) -> Iterator[dict[str, Any]]:
-    measured, began = iter(recoveries), injection_times(records, history)
+    measured = iter(recoveries)
+    began = injection_times(records, history)
     for record in records:
         if record.began is None:
             yield {"name": record.fault, "cells": [record.id, "", "never", "", "no", "", "", ""]}

@@ -101,7 +101,8 @@ def _outside(spans: Iterable[list[Any]], down: Sequence[list[Any]]) -> Iterator[
 def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: int) -> Iterator[list[Any]]:
     """Yield the spans in which a member claimed to be the leader."""
     for name, leader in leaders.items():
-        since, rank = None, ""
+        since = None
+        rank = ""
         for note in notes:
             if note.kind not in (leader.kind, STARTED):
                 continue
@@ -111,7 +112,8 @@ def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: in
                 yield [since, note.time // MICROSECOND, "leads", rank]
                 since = None
             if leads and since is None:
-                since, rank = max(0, note.time // MICROSECOND), again
+                since = max(0, note.time // MICROSECOND)
+                rank = again
         if since is not None:
             yield [since, ended // MICROSECOND, "leads", rank]
 

@@ -27,7 +27,8 @@ def render_runs(
     width = terminal_width() if width is None else width
     lines: list[str] = []
     paths = [f"{store}/{printable(each['path'])}" for each in runs]
-    longest, words = max(map(len, paths), default=0), max((len(verdict_of(each)) for each in runs), default=0)
+    longest = max(map(len, paths), default=0)
+    words = max((len(verdict_of(each)) for each in runs), default=0)
     for path, each in zip(paths, runs, strict=True):
         lines.append(f"{verdict_of(each):<{words}}  {path:<{longest}}  {printable(what(each))}".rstrip())
         if each["verdict"] in NOT_PASSED:

@@ -44,7 +44,8 @@ def by_story(case: RunSpec, file: Path) -> Explanation:
     Raises:
         UsageError: the case can't be run, or shows no violation.
     """
-    located, path = trace_lines(case), shlex.quote(str(file))
+    located = trace_lines(case)
+    path = shlex.quote(str(file))
     if not located.assessment.violations:
         raise UsageError("it violates no property, so there is nothing to explain.")
     hints = (
@@ -81,7 +82,8 @@ def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:
     Raises:
         UsageError: they can't be written.
     """
-    replayed, run = record(case), path.with_suffix(RUN_SUFFIX)
+    replayed = record(case)
+    run = path.with_suffix(RUN_SUFFIX)
     if run == path or (run.exists() and not (run / STORY).is_file()):
         raise UsageError(f"{run} is in the way of the run that goes with {path}; choose another name.")
     write_replay(path, replayed)

@@ -61,7 +61,8 @@ def story_of_run(located: Located) -> Story:
     located = replace(located, assessment=_nearest_to_cause(located.assessment))
     events = deciding(located)
     handlers = _events(events[-BRIEF_EVENTS:], DEFAULT_WIDTH)
-    brief, room = text, BRIEF_LINES - len(handlers) - 1
+    brief = text
+    room = BRIEF_LINES - len(handlers) - 1
     if text.count("\n") > room:
         brief = render_narrative(located.case, located.outcome, located.assessment, height=room)
     return Story(

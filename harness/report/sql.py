@@ -80,7 +80,8 @@ def _kept(column: Column) -> str:
 
 def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     """Return the table, the witnesses that decide the verdict or else all, and the verdict."""
-    width, columns = terminal_width(), survey.columns
+    width = terminal_width()
+    columns = survey.columns
     rows = [["trials that showed this anomaly", *(f"{each.level}  " for each in columns)]]
     for name in POSSIBLE:
         cells = (_cell(each, name) for each in columns)

@@ -74,7 +74,8 @@ def figure(parts: Iterable[str], width: float, height: float, name: str, title: 
     head = element("path", d="M0 0 L10 5 L0 10 z", class_="head")
     sizes = {"viewBox": "0 0 10 10", "refX": 9, "refY": 5, "markerWidth": 6, "markerHeight": 6}
     marker = element("marker", head, title="", id=f"{name}-head", orient="auto", **sizes)
-    parts, style = [element("defs", marker), *parts], f"min-width: {width * MIN_SCALE:.0f}px"
+    parts = [element("defs", marker), *parts]
+    style = f"min-width: {width * MIN_SCALE:.0f}px"
     return picture(parts, width, height, title=title, class_="figure", role="img", style=style)
 
 

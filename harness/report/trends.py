@@ -33,7 +33,8 @@ def draw_nights(nights: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 def _bars(title: str, nights: Sequence[Mapping[str, Any]], counts: Sequence[int], style: str) -> str:
-    most, floor = max(*counts, 1), HEIGHT - BOTTOM
+    most = max(*counts, 1)
+    floor = HEIGHT - BOTTOM
     step = min(MAX_BAR_STEP, (WIDTH - LEFT - RIGHT) / len(nights))
     parts = [text(title, 8, 15, "row")]
     for count, y in ((0, floor), (most, TOP)):
@@ -60,7 +61,8 @@ def draw_trends(runs: Sequence[Mapping[str, Any]]) -> list[str]:
 
 def _chart(title: str, form: str, measured: Sequence[tuple[Mapping[str, Any], float]]) -> str:
     figures = [figure for _, figure in measured]
-    low, high = min(figures), max(figures)
+    low = min(figures)
+    high = max(figures)
     room = (high - low) or max(abs(high), 1.0)
     step = (WIDTH - LEFT - RIGHT) / (len(measured) - 1)
 

@@ -69,7 +69,8 @@ def render_verdict(
 
         measured += measurement_lines(verdict.get("measurements") or {}, width)
     after = [measured, list(_commands(verdict))]
-    violations, context = verdict.get("violations") or (), verdict.get("context")
+    violations = verdict.get("violations") or ()
+    context = verdict.get("context")
     if not violations:
         return joined([[*head, *indented(tested)], *after])
     if verbose:
@@ -79,7 +80,8 @@ def render_verdict(
     first, violations = violations[0], clearest_first(violations)
     if violations[0] is not first:
         # Only an anomaly of the same class rules out the same levels, which the rest of the reason names.
-        reason, summary = str(verdict.get("reason")), str(violations[0].get("summary"))
+        reason = str(verdict.get("reason"))
+        summary = str(violations[0].get("summary"))
         if violations[0].get("kind") == first.get("kind") and str(first.get("summary")) in reason:
             summary = reason.replace(str(first.get("summary")), summary)
         head = headline({**verdict, "reason": summary}, width, colour=colour)
@@ -91,7 +93,8 @@ def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
     """A valid verdict's reason has a sentence from each checker; keep the first, and name the others."""
     if verdict.get("valid") is not True or len(verdict.get("checks", ())) <= 1:
         return verdict
-    reason, (first, *others) = str(verdict["reason"]), verdict["checks"]
+    reason = str(verdict["reason"])
+    (first, *others) = verdict["checks"]
     for further_reason in {each.get("reason") for each in others} - {first.get("reason"), None}:
         reason = reason.replace(f" {further_reason}", "")
     names = [str(each["checker"]) for each in others if each.get("valid") is True]
@@ -189,7 +192,8 @@ def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> 
             yield from wrap(before.strip(), width, first, GAP) if before else ()
             yield from wrap(f"{offer.condition}, use", width, GAP)
             yield f"{GAP * 3}{printable(offer.options)}"
-            text, first = after, GAP
+            text = after
+            first = GAP
     yield from wrap(text.strip(), width, first, GAP) if text or first != GAP else ()
 
 
@@ -295,7 +299,9 @@ def _with_reach(
     """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
     from .tested import exposure_in_words, fault_lines, not_tested_in_words
 
-    coverage, faults, left_out = verdict.get("coverage") or {}, verdict["context"]["faults"], ""
+    coverage = verdict.get("coverage") or {}
+    faults = verdict["context"]["faults"]
+    left_out = ""
     if verdict["valid"] is True and "exposure" in coverage:
         sentence += f" {exposure_in_words(coverage['exposure'])}" if faults else ""
         left_out = not_tested_in_words(coverage["not_tested"])
@@ -309,25 +315,19 @@ def _with_reach(
 def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
     """Say what a reader must know to trust the verdict. A violation stands whatever else was not tested."""
     width -= len(GAP)
-    everything = verbose or verdict.get("valid") is not False
-    for check in verdict.get("checks", ()) if everything else ():
-        reason = str(check.get("reason", ""))
-        if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
-            yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
-    gates = verdict.get("gates", ())
-    if gates:
-        from .sanity_checks import availability_limit, observed_text
-    for gate in gates if everything else ():
-        if not gate.get("held"):
-            observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
-            yield from wrap(f"{gate.get('gate')}: {observed}.", width, "- ")
+    if verbose or verdict.get("valid") is not False:
+        yield from _undecided_checks(verdict, width)
+        yield from _failed_sanity_checks(verdict, width)
     for each in verdict.get("requirements", ()):
         figure = "not measured" if each["observed"] is None else f"measured: {number(each['observed'])}"
         yield from wrap(
             f"Required {each['requirement']}: {'met' if each['held'] else 'missed'} ({figure}).", width
         )
-    if gates and verbose and (excused := availability_limit(gates)):
-        yield from wrap(excused, width)
+    if verbose and (gates := verdict.get("gates")):
+        from .sanity_checks import availability_limit
+
+        if excused := availability_limit(gates):
+            yield from wrap(excused, width)
     score = verdict.get("sensitivity")
     asked = verbose or "file" in verdict
     if score and (asked or (verdict["valid"] is True and (score["share"] or 0.0) < LOW_SENSITIVITY_SHARE)):
@@ -335,6 +335,22 @@ def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator
 
         yield from sensitivity_lines(score, width, details=asked)
     yield from _remarks(verdict, width, verbose=verbose)
+
+
+def _undecided_checks(verdict: Mapping[str, Any], width: int) -> Iterator[str]:
+    for check in verdict.get("checks", ()):
+        reason = str(check.get("reason", ""))
+        if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
+            yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
+
+
+def _failed_sanity_checks(verdict: Mapping[str, Any], width: int) -> Iterator[str]:
+    for gate in verdict.get("gates", ()):
+        if not gate.get("held"):
+            from .sanity_checks import observed_text
+
+            observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
+            yield from wrap(f"{gate.get('gate')}: {observed}.", width, "- ")
 
 
 def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
@@ -346,7 +362,8 @@ def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterat
     has_asides = verbose or verdict.get("valid") == "unknown"
     counts = Counter(remark for remark in remarks_of(verdict) if has_asides or not isinstance(remark, Aside))
     caveats = [remark for remark in counts if verdict.get("valid") is True and isinstance(remark, Caveat)]
-    shown, others = list(counts), [remark for remark in counts if remark not in caveats]
+    shown = list(counts)
+    others = [remark for remark in counts if remark not in caveats]
     if "run" in verdict and not verbose:
         shown = [*others[:MAX_REMARKS], *caveats]
     elif "file" in verdict and not verbose:

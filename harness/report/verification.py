@@ -20,7 +20,8 @@ def render_verification(found: Verification, history: Path, check: str = "", ver
 
     `check` names the check of a run that wrote the certificate, and `verdict` is that run's, such as VALID.
     """
-    word, width = {True: "HOLDS", False: "REFUSED", "unknown": "UNKNOWN"}[found.holds], terminal_width()
+    word = {True: "HOLDS", False: "REFUSED", "unknown": "UNKNOWN"}[found.holds]
+    width = terminal_width()
     reason = found.reason
     which = f"The verdict of the {check} check, {verdict}," if check else "The verdict"
     if found.holds is True:

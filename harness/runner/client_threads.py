@@ -24,7 +24,10 @@ class ThreadSession:
     """A thread as one process with one client session; `deadline` is that of its open operation."""
 
     def __init__(self, thread: int, process: int, name: str, client: Client) -> None:
-        self.thread, self.process, self.name, self.client = thread, process, name, client
+        self.thread = thread
+        self.process = process
+        self.name = name
+        self.client = client
         self.invocation: Invocation | None = None
         self.deadline = NEVER
         self.node: str | None = None

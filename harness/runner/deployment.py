@@ -70,7 +70,8 @@ class SteppedNodes:
         Raises:
             UsageError: the run can't work, or the user has not allowed what it would run.
         """
-        spec, workload = self.spec, self.resolved.workload
+        spec = self.spec
+        workload = self.resolved.workload
         nodes = len(self.resolved.served(spec))
         if can(workload, CONVERGES) and spec.concurrency < nodes:
             raise UsageError(
@@ -95,7 +96,8 @@ class SteppedNodes:
         from ..backends.process_cluster import stepped
 
         del placement
-        resolved, spec = self.resolved, self.spec
+        resolved = self.resolved
+        spec = self.spec
         shipment = registry.shipped(resolved.system, spec.system)
         watch = (*resolved.leader_notes, *resolved.workload.awaited_notes)
         # A library or a program may have threads, and handlers for its exit, so it gets a Python of its own.

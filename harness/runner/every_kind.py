@@ -46,7 +46,9 @@ class EveryKind(Generator):
     def __init__(
         self, inner: Liftable, functions: Sequence[str], groups: int, last_change: Callable[[], int | None]
     ) -> None:
-        self._inner, self._functions, self._last_change = lift(inner), functions, last_change
+        self._inner = lift(inner)
+        self._functions = functions
+        self._last_change = last_change
         self._changed = -1
         self._lacking: list[dict[str, _Lack]] = [{} for _ in range(groups)]
         self._last_success = [0] * groups
@@ -57,7 +59,8 @@ class EveryKind(Generator):
         if (changed := self._last_change()) is not None and changed != self._changed:
             self._changed = changed
             self._lacking = [{f: _Lack() for f in self._functions} for _ in self._lacking]
-        wanted, group = None, 0
+        wanted = None
+        group = 0
         if context.free and not self._has_just_asked and any(self._lacking):
             group = context.free_thread() % len(self._lacking)
             wanted = self._wanted(group, context.time)

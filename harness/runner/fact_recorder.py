@@ -34,7 +34,8 @@ class FactRecorder:
         """The times at which all clients were sent on to other nodes."""
         self.last_news = 0
         """When an operation last had a result that none had before, since `watch_for_news`."""
-        self._journal, self._claims = journal, claims_of(spec, resolved)
+        self._journal = journal
+        self._claims = claims_of(spec, resolved)
         self._homes = Homes(spec, resolved, self.moves)
         self._open: dict[int, Mapping[str, Any]] = {}
         """By process, the invocation that awaits its completion."""

@@ -52,7 +52,8 @@ class FaultRecords:
         self._catch_up()
         if self._earlier is None:
             return nodes
-        began, cleared = self._earlier.began or 0, self._earlier.cleared or 0
+        began = self._earlier.began or 0
+        cleared = self._earlier.cleared or 0
         recent = {}
         for name, node in nodes.items():
             first_hit = bisect_left(node.lives, began, key=lambda life: life.started)

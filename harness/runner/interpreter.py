@@ -356,7 +356,9 @@ class Interpreter:
         if invocation is None:
             self.remarks.append(f"Session {session.name} completed an operation, but none was in progress.")
             return
-        outcome, value, error = complete.type, complete.value, complete.error
+        outcome = complete.type
+        value = complete.value
+        error = complete.error
         if outcome not in OUTCOMES:
             self.remarks.append(
                 f"Session {session.name} completed an operation with the unknown outcome {outcome!r}; "
@@ -375,7 +377,9 @@ class Interpreter:
         try:
             self._record(line)
         except (TypeError, ValueError) as unfit:
-            outcome, value, error = "info", invocation.value, f"the client's result is not JSON: {unfit}"
+            outcome = "info"
+            value = invocation.value
+            error = f"the client's result is not JSON: {unfit}"
             self.remarks.append(f"Session {session.name}: {error}.")
             self._record({**_line(invocation, outcome, value, now), "error": error})
         counts = self.counts.setdefault(invocation.f, {"ok": 0, "fail": 0, "info": 0})

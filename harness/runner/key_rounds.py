@@ -55,7 +55,8 @@ class KeyRounds:
 
     def run(self, keys: list[Any]) -> int:
         """Run all rounds, and return how many keys were to be read."""
-        workload, options = self._workload, self._options
+        workload = self._workload
+        options = self._options
         self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
         # A user's subclass may write values of another type than the workload that it is made of.
         if is_ours(type(workload)) and workload.write_back(keys[0], options, 0) is not None:
@@ -64,7 +65,8 @@ class KeyRounds:
 
     def _write_back(self, keys: list[Any]) -> int:
         """Write the keys, and then change them in each other way that has worked. Count the new keys."""
-        numbers, attempts = count(FIRST_PROBE), self._recorder.attempts
+        numbers = count(FIRST_PROBE)
+        attempts = self._recorder.attempts
 
         def write(key: Any) -> Any:
             return self._workload.write_back(key, self._options, next(numbers))
@@ -106,7 +108,8 @@ class KeyRounds:
         self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool, new_keys: Sequence[Any] = ()
     ) -> None:
         """Perform an operation on every key, through each node."""
-        facts, interpreter = self._facts(), self._phases.interpreter
+        facts = self._facts()
+        interpreter = self._phases.interpreter
         kind = operation(keys[0])["f"]
         if reads and kind == "txn":
             kind = READ_ONLY_TXN
@@ -141,8 +144,9 @@ def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> l
     Those are the keys on which the last attempt of some kind, through some node, was not served.
     """
     refused: dict[tuple[str, str, str], bool] = {}
-    for attempt in attempts if len(keys) > most else ():
-        refused[repr(attempt.key), attempt.kind, attempt.node] = not attempt.served
+    if len(keys) > most:
+        for attempt in attempts:
+            refused[repr(attempt.key), attempt.kind, attempt.node] = not attempt.served
     suspects = {key for (key, _, _), was_refused in refused.items() if was_refused}
     step = ceil(len(keys) / most)
     return [key for place, key in enumerate(keys) if place % step == 0 or repr(key) in suspects]

@@ -93,7 +93,8 @@ def interpreter_for(
     spec: RunSpec, resolved: Resolved, operations: Liftable, journal: Recorder
 ) -> Interpreter:
     system = resolved.system
-    served, settings = system.served_by(resolved.members(spec)), {**system.settings, **spec.settings}
+    served = system.served_by(resolved.members(spec))
+    settings = {**system.settings, **spec.settings}
     return Interpreter(
         operations,
         concurrency=spec.concurrency,
@@ -174,8 +175,12 @@ class Phases:
         *,
         fail_fast: bool,
     ) -> None:
-        self.backend, self.interpreter, self.nemesis = backend, interpreter, nemesis
-        self.interrupted, self.watch, self.fail_fast = interrupted, watch, fail_fast
+        self.backend = backend
+        self.interpreter = interpreter
+        self.nemesis = nemesis
+        self.interrupted = interrupted
+        self.watch = watch
+        self.fail_fast = fail_fast
         self.exits: list[NodeExited] = []
         self.remarks: list[str] = []
         self.lost = ""
@@ -198,7 +203,9 @@ class Phases:
 
         `by` are the instants, in order, at which time alone may end it.
         """
-        backend, interpreter, nemesis = self.backend, self.interpreter, self.nemesis
+        backend = self.backend
+        interpreter = self.interpreter
+        nemesis = self.nemesis
         while not (stop_early and self.cut_short):
             now = backend.now()
             self.longest_stall, self._last_turn = max(self.longest_stall, now - self._last_turn), now
@@ -225,7 +232,8 @@ class Phases:
 
     def heal(self, timeout: int, during: Callable[[int], object] = id) -> None:
         """End every fault, also after an interrupt."""
-        nemesis, heal_by = self.nemesis, self.backend.now() + timeout
+        nemesis = self.nemesis
+        heal_by = self.backend.now() + timeout
         nemesis.deliver(EndAll(), self.backend.now())
 
         def ended(now: int) -> bool:

@@ -57,10 +57,13 @@ class Pacer:
     """The slots of one run. `roles` has the role of each node. Arguments are nanoseconds since it began."""
 
     def __init__(self, plan: Plan, nemesis: Nemesis, roles: Mapping[str, str]) -> None:
-        self._plan, self._nemesis, self._roles = plan, nemesis, roles
+        self._plan = plan
+        self._nemesis = nemesis
+        self._roles = roles
         self._is_paced = bool(plan.paced and plan.faults)
         self._slots = deque(slots_of(plan.faults) if self._is_paced else [list(plan.faults)])
-        self._new_kinds, self._new_aims = _kinds(plan.faults), self._aims(plan.faults)
+        self._new_kinds = _kinds(plan.faults)
+        self._new_aims = self._aims(plan.faults)
         """Those of the plan that no slot has had yet."""
         self._slot: list[PlannedFault] = []
         self._late_start = self._delay = 0.0

@@ -425,7 +425,8 @@ def _plan(
         aimed = aim_at_crash_points(plan, by_plain_name, cluster, may_mount=may_mount(system, spec))
     if system.defaults.get("end_under_faults"):
         # Operations after the last fault could repair what only a retry should.
-        others, last = aimed.faults[:-1], plan.faults[-1]
+        others = aimed.faults[:-1]
+        last = plan.faults[-1]
         return replace(
             plan, recovery=0.0, faults=(*others, replace(last, lasts=round(time_limit - last.instant, 3)))
         )

@@ -63,13 +63,15 @@ class Visitor:
     """One client's part of a round."""
 
     def __init__(self, visits: Round) -> None:
-        self._round, self._control = visits, visits.control
+        self._round = visits
+        self._control = visits.control
         self._now = 0
 
     def visit(self, keys: Sequence[Any]) -> Script[None]:
         """Try each key until it is served, the last first, or give up."""
         failing: list[Any] = []
-        untried, was_refused = list(keys), False
+        untried = list(keys)
+        was_refused = False
         while untried:
             key = untried.pop()
             if was_refused and self._round.is_settled(key):

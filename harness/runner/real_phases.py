@@ -91,10 +91,15 @@ class RealRun:
     ) -> None:
         self.crash: Violation | None = None
         """The first exit that was a violation."""
-        self._phases, self._recorder, self._nodes, self._spec = phases, recorder, cluster.records, spec
+        self._phases = phases
+        self._recorder = recorder
+        self._nodes = cluster.records
+        self._spec = spec
         self._idle = parts.IdleTime(phases, cluster) if cluster.skipper else TrueTime()
-        self._workload, self._options = workload, workload.settle(spec.workload_options)
-        self._violation, self._now = violation, phases.backend.now
+        self._workload = workload
+        self._options = workload.settle(spec.workload_options)
+        self._violation = violation
+        self._now = phases.backend.now
         self._faults = FaultRecords(phases.nemesis.status)
         self._ending = Ending()
         self._stopped = ""
@@ -185,7 +190,8 @@ class RealRun:
             fatal_exit = partial(waiting.fatal_exit, since=self._faults.exits_settled_until())
             objection = fatal_exit(self._recent_facts()) and fatal_exit(self._facts())
             if isinstance(objection, Violation):
-                self.crash, self._stopped = objection, HAD_A_VIOLATION
+                self.crash = objection
+                self._stopped = HAD_A_VIOLATION
             elif objection is not None:
                 self._stopped = "a node never came up"
         return bool(self._stopped)
@@ -198,7 +204,8 @@ class RealRun:
     def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
         began = ask_at = self._now()
-        facts, answer = self._recent_facts(), Next.WAIT
+        facts = self._recent_facts()
+        answer = Next.WAIT
         late = began + stay_up_time(facts)
         horizon = facts.horizon if may_skip else 0
 
@@ -257,7 +264,8 @@ class RealRun:
 
     def _heal(self) -> None:
         """End all faults. If that is slow, a harsh load pauses: a new member may never catch up with it."""
-        interpreter, late = self._phases.interpreter, self._now() + SETTLE
+        interpreter = self._phases.interpreter
+        late = self._now() + SETTLE
 
         def meanwhile(now: int) -> None:
             if self._spec.plan.safety_only and now > late:
@@ -270,7 +278,9 @@ class RealRun:
         self._idle.stop()
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
-        phases, plan, began = self._phases, self._spec.plan, self._now()
+        phases = self._phases
+        plan = self._spec.plan
+        began = self._now()
         if not phases.nemesis.status.settled:
             return
         self._record(healed=began)
@@ -311,7 +321,8 @@ class RealRun:
 
     def _await_survivors(self) -> None:
         """If the other nodes serve in time after a crash, allow the final reads: data may be lost too."""
-        began, recovery = self._now(), self._facts().recovery
+        began = self._now()
+        recovery = self._facts().recovery
 
         def has_served() -> bool:
             return self._recorder.attempts.all.first_served(began) is not None
@@ -326,7 +337,8 @@ class RealRun:
 
     def _reconnect(self) -> None:
         """Give each client a new connection, since a server may keep its old ones and accept no more."""
-        phases, facts = self._phases, self._facts()
+        phases = self._phases
+        facts = self._facts()
         has_servers = any(node.is_server for node in self._nodes.values())
         if facts.has_load_command or not (
             has_servers and facts.claims_to_serve and self._workload.may_reconnect()
@@ -357,8 +369,11 @@ class RealRun:
         """
         if self._is_over():
             return
-        recorder, interpreter, facts = self._recorder, self._phases.interpreter, self._facts()
-        began, duration = facts.now, self._spec.plan.duration
+        recorder = self._recorder
+        interpreter = self._phases.interpreter
+        facts = self._facts()
+        began = facts.now
+        duration = self._spec.plan.duration
         slow = round(max(MIN_SLOW_TIMEOUT_SECONDS, duration) * SECOND)
         interpreter.longer_timeouts = dict.fromkeys(self._workload.slow_functions, slow)
         silence = max(round(self._workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience)

@@ -179,13 +179,16 @@ class _Session:
     def __init__(
         self, prepared: Prepared, directory: RunDirectory, interrupted: Callable[[], bool], *, fail_fast: bool
     ) -> None:
-        self._prepared, self._directory = prepared, directory
+        self._prepared = prepared
+        self._directory = directory
         self._spec, self._resolved = prepared.spec, prepared.resolved
-        self._interrupted, self._fail_fast = interrupted, fail_fast
+        self._interrupted = interrupted
+        self._fail_fast = fail_fast
         self.backend = cluster_for(self._resolved, self._spec, directory.nodes)
         self._wrong_program = source_of_launches(self._resolved, self._spec).program_check(self.backend)
         self._trials = parts.TrialDriver(prepared, self.backend) if self._spec.plan.trials else None
-        self._history, self._faults = Journal(directory.history), Journal(directory.faults)
+        self._history = Journal(directory.history)
+        self._faults = Journal(directory.faults)
         self._helpers = contextlib.ExitStack()
         self._run: RealRun | None = None
 
@@ -206,7 +209,8 @@ class _Session:
         if self._trials:
             self._trials.drive(phases, workload)
         ending = self._run.drive()
-        course, stopped = phases.course(), self._reason_to_stop()
+        course = phases.course()
+        stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
         exit_errors = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
         remarks = [remark for remark in course.remarks if remark not in exit_errors]
@@ -236,7 +240,8 @@ class _Session:
 
     def complete(self, outcome: Outcome) -> Outcome:
         """Store the trials, and add to an outcome what is known only after the tear-down."""
-        backend, trials = self.backend, self._trials
+        backend = self.backend
+        trials = self._trials
         if trials:
             trials.write(self._directory)
         return replace(
@@ -266,7 +271,10 @@ class _Session:
 
     def _phases(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Phases:
         """Connect the clients and the nemesis to the cluster."""
-        spec, resolved, backend, trials = self._spec, self._resolved, self.backend, self._trials
+        spec = self._spec
+        resolved = self._resolved
+        backend = self.backend
+        trials = self._trials
         stalled = StalledClients(spec, resolved, recorder.attempts)
         operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
         interpreter = interpreter_for(

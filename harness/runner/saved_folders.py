@@ -69,8 +69,9 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
             continue
         for archive in archives - named:
             archive.unlink()
-    for start in directory.nodes.glob(f"*/{START}") if verdict.valid is not False else ():
-        start.unlink()
+    if verdict.valid is not False:
+        for start in directory.nodes.glob(f"*/{START}"):
+            start.unlink()
 
 
 def drop_fetched_data(directory: RunDirectory) -> None:

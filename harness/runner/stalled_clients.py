@@ -73,12 +73,14 @@ class StalledClients:
             return
         patience = max(self._recovery, LEAST_PATIENCE_FACTOR * self._timeout)
         if has_faults:  # a client that waited out a fault would miss the recovery
-            self._next_wait, self._patient_until = now + self._recovery, 0
+            self._next_wait = now + self._recovery
+            self._patient_until = 0
         elif self._patient_until and self._answers_late():
             self._patient_until = now + self._timeout
         elif hanging and now >= self._next_wait:
             # Each client gets one long wait. The proof of an outage needs many short ones.
-            self._patient_until, self._next_wait = now + self._timeout, now + 2 * patience
+            self._patient_until = now + self._timeout
+            self._next_wait = now + 2 * patience
         interpreter.timeout = patience if now < self._patient_until else self._timeout
 
     def _answers_late(self) -> bool:

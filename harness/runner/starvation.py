@@ -81,7 +81,8 @@ class Holdups:
     """Tells how the controller was held up since this object was made. It costs the run nothing."""
 
     def __init__(self) -> None:
-        self._before, self._longest_stall = _scheduled(), 0
+        self._before = _scheduled()
+        self._longest_stall = 0
 
     def add_stall(self, nanoseconds: int) -> None:
         """Take note of a time in which the controller's loop did not turn."""

@@ -112,9 +112,12 @@ class _Cleaner:
 
     def remove(self, data_name: str, keys: Sequence[str] | None) -> None:
         """Remove one run's data. `keys` are the whole names of its keys, if those are known."""
-        self._adapter.guest_prefix, self._adapter.known_keys = f"{data_name}_", keys
-        removal, known_failures = self.removal, len(self.removal.failures)
-        cleaned, refusals = list[Session](), dict[Session, str]()
+        self._adapter.guest_prefix = f"{data_name}_"
+        self._adapter.known_keys = keys
+        removal = self.removal
+        known_failures = len(self.removal.failures)
+        cleaned = list[Session]()
+        refusals = dict[Session, str]()
         for session in list(self._sessions):
             with self._noting_errors(session, "Removing it"):
                 try:

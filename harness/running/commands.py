@@ -55,7 +55,9 @@ class Shell:
         scrub: Callable[[object], str],
         log: Path | None,
     ) -> None:
-        self._folder, self._scrub, self._log = folder, scrub, log
+        self._folder = folder
+        self._scrub = scrub
+        self._log = log
         inherited = {name: value for name, value in os.environ.items() if name != HIDDEN}
         self._environment = {**inherited, **environment, **({PASSWORD: password} if password else {})}
 
@@ -112,7 +114,8 @@ class ProbeBaseline:
     """Asks probes from the start of a run until its first fault, to find those that change by themselves."""
 
     def __init__(self, probes: Mapping[str, Commands], shell: Shell, cancelled: Event) -> None:
-        self._shell, self._cancelled = shell, cancelled
+        self._shell = shell
+        self._cancelled = cancelled
         self._is_needed = Event()
         self._unsteady: set[str] = set()
         self.threads = [Thread(target=self._watch, args=each, daemon=True) for each in probes.items()]
@@ -127,7 +130,8 @@ class ProbeBaseline:
         return name not in self._unsteady
 
     def _watch(self, name: str, commands: Commands) -> None:
-        first, began = ask(commands, self._shell, self._cancelled), time.monotonic()
+        first = ask(commands, self._shell, self._cancelled)
+        began = time.monotonic()
         while not self._cancelled.wait(PROBE_PAUSE_SECONDS):
             watched = time.monotonic() - began
             if ask(commands, self._shell, self._cancelled) != first:

@@ -54,7 +54,8 @@ class ConnectionLimit:
         takes_turns = self._is_silent
         if takes_turns and not self._dialling.acquire(timeout=seconds / 2):
             raise Failed("another client is still trying to connect")
-        began, is_connected = time.monotonic(), False
+        began = time.monotonic()
+        is_connected = False
         try:
             yield
             is_connected = True

@@ -33,16 +33,19 @@ class RunningSystem(Roles):
     """The endpoints of a running system. Nothing is launched."""
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
-        system, spec, workload = self.system, self.spec, self.resolved.workload
+        system = self.system
+        spec = self.spec
+        workload = self.resolved.workload
         admit(spec.settings)
         if spec.plan.trials or len(spec.members) != sum(role.count for role in roles_of(system).values()):
             raise UsageError("A running system has a node for each --at, and can't have --nodes or trials.")
-        for endpoint in endpoints_of(spec.settings) if workload.name != "load" else ():
-            schemes = {endpoint.scheme, endpoint.scheme.partition("+")[0]}  # as in postgresql+psycopg://
-            if system.schemes and schemes.isdisjoint(system.schemes):
-                raise UsageError(
-                    f"{endpoint} is no URL of {system.name}, which begins with {'://, '.join(system.schemes)}://."
-                )
+        if workload.name != "load":
+            for endpoint in endpoints_of(spec.settings):
+                schemes = {endpoint.scheme, endpoint.scheme.partition("+")[0]}  # as in postgresql+psycopg://
+                if system.schemes and schemes.isdisjoint(system.schemes):
+                    raise UsageError(
+                        f"{endpoint} is no URL of {system.name}, which begins with {'://, '.join(system.schemes)}://."
+                    )
         role_source(system).check_clients(
             workload.name_among(system.workloads), (*workload.functions, *workload.other_functions)
         )

@@ -188,7 +188,8 @@ def hide_passwords() -> None:
 
     It returns if no argument is a URL with a password. Call it before doing anything else.
     """
-    words, hidden = list(sys.orig_argv), {}
+    words = list(sys.orig_argv)
+    hidden = {}
     for place, word in enumerate(words):
         option, url = re.fullmatch(r"(--[\w-]+=)?(.*)", word, re.DOTALL).groups("")  # type: ignore[union-attr]  # it always matches
         try:
@@ -196,7 +197,8 @@ def hide_passwords() -> None:
         except UsageError:
             continue
         if shown != url and "://" in url:
-            words[place], hidden[shown] = option + shown, url
+            words[place] = option + shown
+            hidden[shown] = url
     if hidden and HIDDEN not in os.environ:
         environment = {**os.environ, HIDDEN: json.dumps(hidden)}
         os.execve(sys.executable, [sys.executable, *words[1:]], environment)  # noqa: S606  this very command

@@ -30,7 +30,8 @@ def has_heartbeat(system: type[Servers]) -> bool:
 
 def beat(adapter: Servers, nodes: Sequence[ServerNode]) -> None:
     """Write heartbeats for ever over one connection, through whichever endpoint takes writes."""
-    call, numbers = Caller(adapter.timeout), count(1)
+    call = Caller(adapter.timeout)
+    numbers = count(1)
     for tried, node in enumerate(cycle(nodes), start=1):
         session = Session(adapter, node, call)
         with suppress(Exception):  # a replica, or a fault

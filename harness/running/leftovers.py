@@ -71,7 +71,8 @@ def triage(
     candidates = [each for each in found if each not in live and (each in named or has_check_digits(each))]
     first = {data_name: pulse(data_name) for data_name in candidates}
     changed = _changing({data_name: value for data_name, value in first.items() if value is not None}, pulse)
-    removable, kept = [], []
+    removable = []
+    kept = []
     for data_name, own in found.items():
         if data_name in live or data_name in changed:
             kept.append(f"Left alone, because its run is still going on: {some_of(own)}.")

@@ -53,10 +53,12 @@ class Endpoints(Placement):
         self._on: dict[str, tuple[str, str]] = {}
         """The name and the node of each occurrence that has yet to be ended."""
         self._baseline: ProbeBaseline | None = None
-        self._folder, self._was_refused = str(Path.cwd()), False
+        self._folder = str(Path.cwd())
+        self._was_refused = False
         self._threads: list[Thread] = []
         self._reports: SimpleQueue[dict[str, Any]] = SimpleQueue()
-        self._is_closing, self._saving = Event(), Lock()
+        self._is_closing = Event()
+        self._saving = Lock()
 
     def enter(self) -> None:
         try:
@@ -155,7 +157,8 @@ class Endpoints(Placement):
 
     def _begin(self, fault: str, name: str, node: str) -> dict[str, Any]:
         assert self._baseline is not None
-        commands, is_steady = self._commands[name], self._baseline.is_steady(name)
+        commands = self._commands[name]
+        is_steady = self._baseline.is_steady(name)
         with self._saving:
             if commands.end is not None:
                 undo = {"command": commands.end, "timeout": commands.timeout, "folder": self._folder}

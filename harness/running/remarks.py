@@ -47,7 +47,8 @@ def with_endpoints(result: CheckResult, history: History, endpoints: Mapping[str
 
 
 def _of_witness(violation: Violation, history: History, endpoints: Mapping[str, str]) -> str:
-    by_node, stale = defaultdict(list), _stale_call(violation.evidence)
+    by_node = defaultdict(list)
+    stale = _stale_call(violation.evidence)
     for operation in context_of([violation], history)["operations"]:
         position = operation["position"]
         f = history[bisect_left(history.invoke, position)].f

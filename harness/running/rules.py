@@ -76,8 +76,9 @@ def with_what_clients_saw(facts: Facts) -> Facts:
 def untested_commands(facts: Facts) -> set[str]:
     """Return the faults whose occurrences with an effect don't make up for those without."""
     by_name = defaultdict(list)
-    for fault in facts.faults if facts.is_running_system else ():
-        by_name[fault.fault].append(fault)
+    if facts.is_running_system:
+        for fault in facts.faults:
+            by_name[fault.fault].append(fault)
     return {
         name
         for name, occurrences in by_name.items()
@@ -210,7 +211,8 @@ def _began_to_fail(facts: Facts, fault: FaultRecord, track: Track) -> bool:
     span = _span(facts, fault)
     if _just_before(track, span.start).failed:
         return False  # an earlier fault may have left this behind
-    usual, during = Share.among(_undisturbed(facts, track)), Share.among(track.invoked_during(*span))
+    usual = Share.among(_undisturbed(facts, track))
+    during = Share.among(track.invoked_during(*span))
     # A restart may cost each connection just one operation. That stands out only where nothing else fails.
     never_fails = all(attempt.served for attempt in _undisturbed(facts, facts.attempts.all))
     if usual.total and never_fails and during.failed >= MIN_REFUSALS:
@@ -234,11 +236,10 @@ def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
     usual = [attempt.ended - attempt.invoked for attempt in undisturbed]
     if not usual:
         return False
-    span, typical = _span(facts, fault), round(median(usual))
-    unheard_of, long = (
-        max(MIN_HANG, HANG_FACTOR * max(usual)),
-        max(MIN_HANG + typical, STALL_FACTOR * typical),
-    )
+    span = _span(facts, fault)
+    typical = round(median(usual))
+    unheard_of = max(MIN_HANG, HANG_FACTOR * max(usual))
+    long = max(MIN_HANG + typical, STALL_FACTOR * typical)
     # The first operations also connect, so they are no sign of a habit.
     connected = min(attempt.ended for attempt in undisturbed)
     habit = [each for each in undisturbed if each.invoked >= connected and each.ended - each.invoked >= long]
@@ -263,7 +264,8 @@ def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
 
 def _load_failed(facts: Facts, fault: FaultRecord) -> bool:
     """Return whether a run of `--load` failed under a fault, after one that passed. Few runs are made."""
-    span, runs = _span(facts, fault), facts.attempts.all
+    span = _span(facts, fault)
+    runs = facts.attempts.all
     if _just_before(runs, span.start, 1).failed or not all(
         run.served for run in runs.within(*facts.quiet[0])
     ):

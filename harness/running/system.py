@@ -64,7 +64,8 @@ def as_running_system(system: type[Servers], settings: Mapping[str, Any]) -> typ
     Raises:
         UsageError: the adapter can't be used with `--at`.
     """
-    endpoints, commands = endpoints_of(settings), commands_of(settings)
+    endpoints = endpoints_of(settings)
+    commands = commands_of(settings)
     bases = (system,) if LOAD in settings else _bases(system)
     adapter: type[Servers] = type(system.__name__, bases, {"__module__": system.__module__})
     usual_port = roles_of(system)[clients_role(system)].port or endpoints[0].port or 1
@@ -100,7 +101,8 @@ def as_running_system(system: type[Servers], settings: Mapping[str, Any]) -> typ
         attributes |= _under_load(attributes, has_check=CHECK in settings, patience=system.startup)
     complete: type[Servers] = type(system.__name__, (adapter,), attributes)
     # Maintenance, such as a compaction, would reach beyond our own data.
-    complete.maintenance_tasks, complete.leaders = {}, {}
+    complete.maintenance_tasks = {}
+    complete.leaders = {}
     return complete
 
 

@@ -165,7 +165,8 @@ def _each(
 
 
 def _deterministic(incarnation: _Incarnation, launch: Callable[[], Process]) -> None:
-    one, other = launch(), launch()
+    one = launch()
+    other = launch()
     for event, recorded in zip(incarnation.events, incarnation.answers, strict=True):
         effects = one.step(event, step_limit())
         _compare(event, ("one process", effects), ("another", other.step(event, step_limit())))

@@ -150,7 +150,8 @@ def crash_everywhere(
         return CrashSearch(case, 0, Tally(divergence=divergence.sentence()), (), monotonic() - begun)
     points = crash_points(case, resolved, ways=ways)
     runs = results(CrashTask(case, tuple(points)), range(len(points)), jobs)
-    tally, harmful = Tally(), dict[int, Crash]()
+    tally = Tally()
+    harmful = dict[int, Crash]()
     try:
         with closing(runs):
             for number, crash in runs:

@@ -61,7 +61,8 @@ def search_task(
         prepare_nodes(resolved.classes.values())
     # Node classes take a second or two for all their pilot runs, which a short --time-limit must not refuse.
     most = (seconds or 0) if space.has_python_programs else max(seconds or 0, PILOT_SECONDS)
-    began, is_late = monotonic(), after(most + LAST_RUN_SECONDS)
+    began = monotonic()
+    is_late = after(most + LAST_RUN_SECONDS)
 
     def is_overdue() -> bool:
         progress(monotonic() - began)
@@ -127,7 +128,9 @@ def explore(
     runs = in_order(task, count(first) if seeds is None else seeds, jobs)
     # With a seeded bug, only a violation of a kind that it causes ends the search.
     wanted = {kind for bug in named_bugs(space.described, task.bugs) for kind in bug.verdicts}
-    begun, until_time, never_began = monotonic(), math.inf, after(math.inf if longest is None else longest)
+    begun = monotonic()
+    until_time = math.inf
+    never_began = after(math.inf if longest is None else longest)
 
     def is_overdue() -> bool:
         return monotonic() >= until_time + LAST_RUN_SECONDS if search.runs else never_began()

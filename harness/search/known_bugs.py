@@ -63,7 +63,8 @@ def marks_for_search(
         return marks
     with closing(Index(store)) as index:
         index.refresh(time.time_ns())
-        found, grouping = findings(index, marks.today), Grouping(index, marks.today, before)
+        found = findings(index, marks.today)
+        grouping = Grouping(index, marks.today, before)
     for finding in found:
         for name in (finding.id, *finding.also):
             is_due = marks.is_known(name, finding.former_ids) and marks.scope_of(name) is None

@@ -117,12 +117,13 @@ class Task:
         run = summarise(space, case, patterns, covered=covered, marks=self.marks)[0]
         for finding in filter(self.marks.is_known, run.findings):
             scope = self.marks.scope_of(finding)
-            for need in scope.needs if scope else ():
-                if (milder := without_faults(case, need)).faults == case.faults:
-                    continue  # a mark by hand may name a fault that is no group
-                other = self._result(space, milder, patterns)
-                if not all(map(self.marks.is_known, other.findings)):
-                    return replace(other, without=(*need, *other.without))
+            if scope:
+                for need in scope.needs:
+                    if (milder := without_faults(case, need)).faults == case.faults:
+                        continue  # a mark by hand may name a fault that is no group
+                    other = self._result(space, milder, patterns)
+                    if not all(map(self.marks.is_known, other.findings)):
+                        return replace(other, without=(*need, *other.without))
         return run
 
     def _further_results(
@@ -139,7 +140,8 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
 
     That then stands for all, so it gets the longest of their excused outages.
     """
-    known, outages = None, []
+    known = None
+    outages = []
     for run in chain([first], further):
         if run.excused_outage:
             seconds, sentence = run.excused_outage
@@ -176,7 +178,8 @@ def summarise(
     Raises:
         HarnessError: a node did not start.
     """
-    resolved, coverage = space.resolve(case), None
+    resolved = space.resolve(case)
+    coverage = None
     try:
         if covered:
             outcome, coverage = measure(case, resolved)

@@ -151,7 +151,8 @@ def verdict_of_crashes(search: CrashSearch, files: Mapping[str, str]) -> dict[st
 
 def _conclude_crashes(search: CrashSearch) -> Summary:
     """The verdict speaks of every point, so a single one that was left out or undecided is a doubt."""
-    tally, doubts = search.tally, []
+    tally = search.tally
+    doubts = []
     if search.tried < search.points:
         doubts.append(
             f"No violation, but a crash was tried at only {search.tried} of the {search.points} points at "

@@ -26,7 +26,8 @@ class Administrator:
         self, adapter: Servers, nodes: Mapping[str, ServerNode], served: Sequence[ServerNode]
     ) -> None:
         self.operator = Operator(adapter, nodes)
-        self._adapter, self._members = adapter, MemberChanges(self.operator, served)
+        self._adapter = adapter
+        self._members = MemberChanges(self.operator, served)
         self._succeeded: set[str] = set()
         """The maintenance faults whose task has succeeded on some node."""
         self._tasks: dict[tuple[str, str], tuple[Event, Future[dict[str, Any]]]] = {}
@@ -55,7 +56,8 @@ class Administrator:
         return {}
 
     def _call_hook(self, node: ServerNode) -> dict[str, Any]:
-        system, operator = type(self._adapter), self.operator
+        system = type(self._adapter)
+        operator = self.operator
         is_late = timer(roles_of(system)[node.role].startup or system.startup)
         hook = str(method_of(system, "restarted", node.role))
         return operator.repeat(hook, lambda _: node, lambda _: is_late() or operator.has_exited(node))
@@ -68,8 +70,11 @@ class Administrator:
         If it has succeeded nowhere by `stop`, it gets a little longer. That time begins only when no other
         fault keeps its node stopped, and a node that has exited by itself gets none.
         """
-        task, fault, every = self._adapter.maintenance_tasks[order["task"]], order["fault"], order["every"]
-        operator, grace = self.operator, min(2 * self._adapter.recovery, GRACE_SECONDS)
+        task = self._adapter.maintenance_tasks[order["task"]]
+        fault = order["fault"]
+        every = order["every"]
+        operator = self.operator
+        grace = min(2 * self._adapter.recovery, GRACE_SECONDS)
         successes: list[dict[str, Any]] = []
         is_late: Callable[[], bool] | None = None
 

@@ -44,7 +44,9 @@ class BuiltPrograms:
     def __init__(
         self, system: type, launches: Mapping[str, Launch], *, is_remote: bool, uploads: bool
     ) -> None:
-        self._launches, self._is_remote, self._uploads = launches, is_remote, uploads
+        self._launches = launches
+        self._is_remote = is_remote
+        self._uploads = uploads
         self._projects = [folder.resolve() for folder in projects_of(system)]
         self._build = (build_command_of(system) or ("",))[0]
         self._digest = cache(_digest)
@@ -54,7 +56,8 @@ class BuiltPrograms:
         asked = [program for program in programs if self._has_to_run_the_build(program)]
         for program in programs:
             for name, digest in program.executed.items():
-                path, why = Path(name), ""
+                path = Path(name)
+                why = ""
                 if name in program.uploaded:
                     continue
                 if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):

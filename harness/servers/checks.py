@@ -141,7 +141,8 @@ def _check_form(where: str, name: str, value: Any) -> None:
 
 
 def _check_roles(system: type[Servers], where: str) -> None:
-    declared, roles = declared_roles(system.nodes), roles_of(system)
+    declared = declared_roles(system.nodes)
+    roles = roles_of(system)
     for name, role in roles.items():
         if re.search(r"[\s/]", str(name)):
             raise UsageError(

@@ -119,9 +119,11 @@ class SessionPool:
 
     def _administer(self, order: dict[str, Any]) -> None:
         try:
-            outcome, error = self._administrator.perform(order), None
+            outcome = self._administrator.perform(order)
+            error = None
         except NotDoneError as failure:
-            outcome, error = {}, str(failure)
+            outcome = {}
+            error = str(failure)
         self._send({"done": {"ticket": order["ticket"], "outcome": outcome, "error": error}})
 
     def _send(self, message: dict[str, Any]) -> None:
@@ -131,7 +133,8 @@ class SessionPool:
 
     def _serve(self, node: str, descriptor: int) -> None:
         call = Caller(self._adapter.timeout)
-        route, preferred = self._administrator.route, self._nodes[node]
+        route = self._administrator.route
+        preferred = self._nodes[node]
         session = Session(self._adapter, route(preferred), call, model=self._deployment.model)
         if self._deployment.data_name:
             session.connecting = self._limits[node].connecting
@@ -139,7 +142,8 @@ class SessionPool:
             link.setblocking(True)  # an adapter may have set a default timeout
             refusals = 0
             for line in lines:
-                operation, began = json.loads(line), time.monotonic()
+                operation = json.loads(line)
+                began = time.monotonic()
                 session.allow(TIMEOUT_SHARE * operation.get("seconds", 0.0))
                 if route(preferred) == session.node:
                     result = self._perform(session, operation)
@@ -158,7 +162,8 @@ class SessionPool:
         call.close()
 
     def _perform(self, session: Session, operation: dict[str, Any]) -> Complete:
-        endpoint, key = session.node.endpoint, operation["key"]
+        endpoint = session.node.endpoint
+        key = operation["key"]
         if endpoint is None:
             return session.perform(operation["f"], key, operation["value"])
         key = self._adapter.guest_prefix + key if isinstance(key, str) else key
@@ -171,9 +176,12 @@ class SessionPool:
 
     def _form(self, roles: Sequence[str]) -> None:
         """Wait until the nodes of a role, or of the clients' roles, serve, as their methods say."""
-        adapter, system, role = self._adapter, type(self._adapter), roles[0]
+        adapter = self._adapter
+        system = type(self._adapter)
+        role = roles[0]
         startup = stretched(roles_of(system)[role].startup or adapter.startup)
-        call, deadline = Caller(startup), time.monotonic() + startup
+        call = Caller(startup)
+        deadline = time.monotonic() + startup
         sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role in roles]
         form, ready, leads = (method_of(system, event, role) for event in ("form", "ready", "leads"))
         if leads and getattr(system, leads) is Servers.leads:
@@ -192,8 +200,9 @@ class SessionPool:
             self._send({"unformed": {"sentence": str(error), "mistake": error.mistake}})
             return
         self._send({"formed": roles})
-        for session in sessions if leads else ():
-            Thread(target=self._leader_watch.watch, args=(session.node, leads), daemon=True).start()
+        if leads:
+            for session in sessions:
+                Thread(target=self._leader_watch.watch, args=(session.node, leads), daemon=True).start()
         for session in sessions:
             session.disconnect()
         call.close()
@@ -206,8 +215,9 @@ class SessionPool:
             self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
             self._repeat(ready, sessions, deadline, self._ask_leader_and_followers, ready, sessions, call)
             return
-        for session in sessions if ready else ():
-            self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
+        if ready:
+            for session in sessions:
+                self._repeat(str(ready), [session], deadline, self._ask_ready, ready, session, call)
         if leads:
             self._repeat(leads, sessions, deadline, self._find_leader, leads, sessions, call)
 
@@ -246,7 +256,8 @@ class SessionPool:
         Raises:
             NotFormedError: it didn't before the deadline, or the adapter has a mistake.
         """
-        system, errors = type(self._adapter), Counter[str]()
+        system = type(self._adapter)
+        errors = Counter[str]()
         role = sessions[0].node.role
         while True:
             try:
@@ -336,7 +347,8 @@ def _end_with_controller() -> None:
 def main() -> None:
     """Serve the controller until it closes the pipe."""
     _end_with_controller()
-    orders, output = os.fdopen(os.dup(0), "rb"), os.dup(1)
+    orders = os.fdopen(os.dup(0), "rb")
+    output = os.dup(1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)  # what an adapter prints goes to the log
     try:

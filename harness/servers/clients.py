@@ -70,7 +70,8 @@ class AdapterClients(Clients):
     """The sessions of a run of servers, and whatever else is done through the adapter's methods."""
 
     def __init__(self, system: type[Servers], deployment: Deployment) -> None:
-        self._system, self._deployment = system, deployment
+        self._system = system
+        self._deployment = deployment
         self._process: subprocess.Popen[bytes] | None = None
         self._sessions: dict[str, JsonPipe] = {}
         self._unopened: dict[str, tuple[str, socket.socket]] = {}
@@ -88,14 +89,17 @@ class AdapterClients(Clients):
 
     def open(self, cluster: ProcessCluster) -> None:
         """Start the process in this thread's network. It imports its library while the servers start."""
-        self._cluster, self._selector, self._log = cluster, cluster.selector, cluster.directory / LOG
+        self._cluster = cluster
+        self._selector = cluster.selector
+        self._log = cluster.directory / LOG
         deployment = self._deployment
         served = [name for name, role, _, _ in deployment.nodes if role in clients_roles(self._system)]
         self._log.parent.mkdir(parents=True, exist_ok=True)
         environment = without_proxies()
         if cluster.skipper is not None:
             environment |= cluster.skipper.environment_of_clients(sys.executable)
-        (its_input, write), (read, its_output) = os.pipe(), os.pipe()
+        (its_input, write) = os.pipe()
+        (read, its_output) = os.pipe()
         self._opener, listener = socket.socketpair(type=socket.SOCK_SEQPACKET)
         self._opener.setblocking(False)
         with listener, self._log.open("ab") as log:
@@ -123,7 +127,8 @@ class AdapterClients(Clients):
             UsageError: a server exited, or the adapter has a mistake.
             UndecidedError: the servers are up, but clients get only errors.
         """
-        cluster, system = self._cluster, self._system
+        cluster = self._cluster
+        system = self._system
         for role in set(roles).difference(self._formed):
             group = clients_roles(system) if role in clients_roles(system) else (role,)
             if not any(method_of(system, event, role) for event in ("form", "ready", "leads")):
@@ -180,7 +185,8 @@ class AdapterClients(Clients):
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
         """Run the hook after a restart, which is not done before that."""
         if kind == "up":
-            node, role = what["node"], self._cluster.launches[what["node"]]["role"]
+            node = what["node"]
+            role = self._cluster.launches[what["node"]]["role"]
             self._tell_state(node, NodeState.RUNNING)
             if (
                 role in self._formed

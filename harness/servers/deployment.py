@@ -70,7 +70,9 @@ class Roles(SteppedNodes):
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         from .described import Described
 
-        system, spec, workload = self.system, self.spec, self.resolved.workload
+        system = self.system
+        spec = self.spec
+        workload = self.resolved.workload
         check_backend(system, spec.on)
         check_shared_hosts(system, self.resolved.cluster(spec))
         build_once(system)
@@ -138,8 +140,10 @@ class Roles(SteppedNodes):
         return lambda: built.objection(cluster.programs)
 
     def _deployment(self, places: dict[str, tuple[str, str]]) -> Deployment:
-        spec, workload = self.spec, self.resolved.workload
-        settings, timeout = {**self.system.settings, **spec.settings}, TIMEOUT_SHARE * spec.operation_timeout
+        spec = self.spec
+        workload = self.resolved.workload
+        settings = {**self.system.settings, **spec.settings}
+        timeout = TIMEOUT_SHARE * spec.operation_timeout
         deployment = Deployment(
             spec.system, workload.name_among(self.system.workloads), settings, timeout, model=workload.model
         )

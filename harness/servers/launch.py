@@ -86,7 +86,9 @@ class Deployment:
         urls = str(self.settings.get(AT, "")).split()
         for name, role, address, place in self.nodes:
             numbers[role] += 1
-            port, folder, home = roles[role].port or 0, NodePath(place) / "data", NodePath(place) / "home"
+            port = roles[role].port or 0
+            folder = NodePath(place) / "data"
+            home = NodePath(place) / "home"
             node = ServerNode(
                 name, role, numbers[role], address, port, folder, home, first_incarnation, cluster
             )
@@ -221,9 +223,11 @@ def blame(system: type[Servers], method: str, error: BaseException) -> str:
     """Say where in an adapter an exception came from: the line that raised, or else that of the method."""
     code = getattr(getattr(system, method, None), "__code__", None)
     if code is None or code.co_filename == source_of(Servers):
-        source, line = source_of(system), line_of(source_of(system), error)
+        source = source_of(system)
+        line = line_of(source_of(system), error)
     else:
-        source, line = code.co_filename, line_of(code.co_filename, error) or code.co_firstlineno
+        source = code.co_filename
+        line = line_of(code.co_filename, error) or code.co_firstlineno
     place = f"{source}, line {line}" if line else source
     return f"{system.__name__}.{method} ({place}) failed: {error_text(error).removesuffix('.')}."
 

@@ -38,7 +38,8 @@ class LeaderWatch:
     """Gives each answer to the `operator` and to `report`."""
 
     def __init__(self, operator: Operator, report: Callable[[dict[str, Any]], None]) -> None:
-        self._operator, self._report = operator, report
+        self._operator = operator
+        self._report = report
         self._compares_terms = False
         self._calm_from = 0.0
 
@@ -56,7 +57,8 @@ class LeaderWatch:
     def watch(self, node: ServerNode, method: str) -> None:
         """Ask one node for as long as the process lives."""
         adapter, terms = self._operator.adapter, self._operator.terms
-        call, reported = Caller(adapter.timeout), 0.0
+        call = Caller(adapter.timeout)
+        reported = 0.0
         session = Session(adapter, node, call)
         while True:
             asked = time.monotonic()

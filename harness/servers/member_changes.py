@@ -33,7 +33,8 @@ class MemberChanges:
     """Takes one node at a time out of the cluster. `served` are the nodes that clients use."""
 
     def __init__(self, operator: Operator, served: Sequence[ServerNode]) -> None:
-        self._operator, self._served = operator, served
+        self._operator = operator
+        self._served = served
         self._removed: ServerNode | None = None
         self._confirmation: dict[str, Any] = {}
         self._in_doubt: set[ServerNode] = set()
@@ -106,7 +107,8 @@ class MemberChanges:
         return {**self._confirmation, "removed": True}
 
     def _await(self, node: ServerNode) -> dict[str, Any]:
-        operator, is_late = self._operator, self._patience(MEMBERSHIP_SECONDS)
+        operator = self._operator
+        is_late = self._patience(MEMBERSHIP_SECONDS)
         ready = method_of(type(operator.adapter), "ready", node.role) or "ready"
 
         def is_follower(error: BaseException | None) -> bool:
@@ -133,7 +135,8 @@ class MemberChanges:
         is_final: Callable[[BaseException], bool] = lambda _error: False,
     ) -> dict[str, Any]:
         """Ask the other nodes that run. Every second attempt goes to the leader, and so does the first."""
-        operator, is_late = self._operator, self._patience(seconds)
+        operator = self._operator
+        is_late = self._patience(seconds)
         peers = [peer for peer in self._served if peer != node]
 
         def choose(attempt: int) -> ServerNode:
@@ -146,7 +149,8 @@ class MemberChanges:
 
     def _patience(self, seconds: float) -> Callable[[], bool]:
         """Return a timer that runs out after one recovery if a node has exited: the quorum may be gone."""
-        is_late, had_time_to_recover = timer(seconds), timer(self._operator.adapter.recovery)
+        is_late = timer(seconds)
+        had_time_to_recover = timer(self._operator.adapter.recovery)
         return lambda: (
             is_late() or (had_time_to_recover() and any(map(self._operator.has_exited, self._served)))
         )

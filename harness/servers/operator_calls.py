@@ -47,7 +47,8 @@ class Operator:
     """Knows which nodes run and which of them lead, and makes the calls."""
 
     def __init__(self, adapter: Servers, nodes: Mapping[str, ServerNode]) -> None:
-        self.adapter, self.nodes = adapter, nodes
+        self.adapter = adapter
+        self.nodes = nodes
         self.states = dict.fromkeys(nodes, NodeState.RUNNING)
         self.terms: dict[str, int | None] = dict.fromkeys(nodes)
         """The term of each node that says it leads."""

@@ -115,7 +115,8 @@ class EndpointRoles(RoleSource):
 
         if deployment.workload != "load":
             return RunningClients(self.system, deployment)
-        load, check = deployment.settings[LOAD], deployment.settings.get(CHECK, "")
+        load = deployment.settings[LOAD]
+        check = deployment.settings.get(CHECK, "")
         return RunningLoad(options["node"], load, check, deployment.timeout, awaits_setup=False)
 
 

@@ -201,7 +201,8 @@ def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damag
             other.splitbrain_undoes = function.__name__
             return other
 
-        function.splitbrain_fault, function.undo = (role, stopped, damages), undo
+        function.splitbrain_fault = (role, stopped, damages)
+        function.undo = undo
         return function
 
     return mark if method is None else mark(method)

@@ -113,7 +113,8 @@ class S3Servers(Servers):
         """Describe an entry that is wrong whichever puts came before it, or return ""."""
         counts = Counter(entry["Key"] for entry in entries)
         for entry in entries:
-            key, value = entry["Key"], self._named_by(entry)
+            key = entry["Key"]
+            value = self._named_by(entry)
             if counts[key] > 1:
                 return f"{key} listed {counts[key]} times"
             if not key.startswith(folder):
@@ -131,7 +132,8 @@ class S3Servers(Servers):
 
     def put(self, db: Any, key: str, value: Any, **condition: str) -> None:
         self._keys.add(key)
-        body, where = self._body(value), {"Bucket": self.bucket, "Key": key}
+        body = self._body(value)
+        where = {"Bucket": self.bucket, "Key": key}
         if len(body) <= PART_BYTES:
             db.put_object(**where, Body=body, **condition)
             return
@@ -157,7 +159,8 @@ class S3Servers(Servers):
     def delete(self, db: Any, key: str) -> None:
         db.delete_object(Bucket=self.bucket, Key=key)
 
-    read, write = get, put
+    read = get
+    write = put
 
     def _body(self, value: Any) -> bytes:
         """Return a value's bytes, and remember their checksum, by which gets and listings know them again."""

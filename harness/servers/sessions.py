@@ -158,8 +158,10 @@ class Session:
 
     def perform(self, f: str, key: Any, value: Any) -> Complete:
         """Carry an operation out, once, and return its outcome."""
-        adapter, began = self._adapter, time.monotonic()
-        name, outcome = "connect", "fail"  # nothing has been sent yet
+        adapter = self._adapter
+        began = time.monotonic()
+        name = "connect"
+        outcome = "fail"  # nothing has been sent yet
         try:
             if f == "poll" and not hasattr(adapter, adapter.method_for(adapter.workload, f)):
                 name = adapter.method_for(adapter.workload, "watch")
@@ -168,7 +170,8 @@ class Session:
             db = self.db()
             if time.monotonic() - began > adapter.timeout:
                 return Complete("fail", error="connecting took too long")
-            name, outcome = adapter.method_for(adapter.workload, f), "info"
+            name = adapter.method_for(adapter.workload, f)
+            outcome = "info"
             values = value if f == "cas" else () if value is None else (value,)
             result = self._call(getattr(adapter, name), db, *(() if key is None else (key,)), *values)
             if f == "read" and adapter.workload in REGISTERS:

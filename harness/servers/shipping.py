@@ -112,7 +112,8 @@ def _bare_names(launch: Launch) -> list[str]:
 
 def _shipped_path(launch: Launch, bundle: Bundle) -> list[str]:
     """Return the folders in which commands and scripts have to find the bundle's programs by name."""
-    path, names = local_path(launch), _bare_names(launch)
+    path = local_path(launch)
+    names = _bare_names(launch)
     for program in filter(None, (shutil.which(name, path=path) for name in names)):
         bundle.add_text(str(Path(program).absolute()))
     shipped = {file.parent for file in bundle.files}

@@ -20,7 +20,8 @@ def run_steps(cursor: Any, table: str, key: str, steps: Sequence[list[Any]], ups
     for step in steps:
         kind, subject = step[:2]
         where, bounds = _where(subject)
-        rows, chosen = f"{table} WHERE name = %s AND {where}", (key, *bounds)
+        rows = f"{table} WHERE name = %s AND {where}"
+        chosen = (key, *bounds)
         if kind in ("w", "insert"):
             more = upsert if kind == "w" else ""
             values = (key, subject, step[2], step[2])[: 4 if more else 3]

@@ -31,7 +31,8 @@ def harmful_files(
             return None
         if failed:
             return []
-    shown, candidates = None, list(lost)
+    shown = None
+    candidates = list(lost)
     while True:
         half = len(candidates) // 2
         parts = dict.fromkeys(map(tuple, (candidates[:1], candidates[:half], candidates[half:])))

@@ -72,7 +72,8 @@ def _start_on(spec: RunSpec, node: str, archive: Path, asked: Operation | None) 
             with cluster:
                 ending, errors = _watch(cluster, node, asked, prepared.resolved.system.recovery)
         except (UsageError, UndecidedError, HarnessError) as refusal:
-            ending, errors = str(refusal), []
+            ending = str(refusal)
+            errors = []
         log = folder / "nodes" / node / "node.log"
         if not log.exists():
             return ending, "", errors
@@ -83,7 +84,8 @@ def _watch(
     cluster: ProcessCluster, node: str, asked: Operation | None, seconds: float
 ) -> tuple[str, list[Any]]:
     errors: list[Any] = []
-    sessions, next_try = count(), 0
+    sessions = count()
+    next_try = 0
     while cluster.now() < seconds * SECOND:
         if cluster.now() >= next_try:
             next_try = cluster.now() + RETRY_NS

@@ -158,7 +158,8 @@ class PlanShrinker:
             outcome = self._run(plan)
             if self.interrupted() and not outcome:
                 break  # an interrupted run is no evidence
-            failed, runs = failed + outcome, runs + 1
+            failed = failed + outcome
+            runs = runs + 1
         return failed, runs
 
     def _candidates(self, plan: Plan) -> Iterator[tuple[Plan, int, int]]:
@@ -227,7 +228,8 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
     saved = end = 0.0
     for fault in sorted(kept, key=lambda each: each.instant):
         saved += max(0.0, fault.instant - saved - end - (gap if moved else LEAD_IN))
-        start, until = round(fault.instant - saved, 3), _until(fault)
+        start = round(fault.instant - saved, 3)
+        until = _until(fault)
         if fault.when is None or until is None:
             moved.append(replace(fault, at=start))
         else:

@@ -82,7 +82,8 @@ def conditions(case: RunSpec, _facts: Facts) -> Steps:
     drifting = tuple(case.environment.rates)
 
     def parts(environment: Environment) -> list[Environment]:
-        network, rates = environment.network, environment.rates.items()
+        network = environment.network
+        rates = environment.rates.items()
         return [
             replace(environment, network=usual),
             replace(environment, disk=Disk()),

@@ -104,7 +104,8 @@ class Size(Struct, frozen=True, rename={"overrides": "deviations"}):
     nodes: int
 
     def __str__(self) -> str:
-        operations, faults = _many(self.operations, "operation"), _many(self.faults, "fault")
+        operations = _many(self.operations, "operation")
+        faults = _many(self.faults, "fault")
         if not self.overrides:
             return f"{operations} and {faults}"
         return f"{operations}, {faults} and {_many(self.overrides, 'late or lost event')}"
@@ -148,8 +149,10 @@ def shrink(
         UsageError: the case can't be run, or shows no violation (of that kind).
         HarnessError: a node raised before it was first ready.
     """
-    began, case = clock(), case.with_all_steps()
-    resolved, origin = resolve(case), case
+    began = clock()
+    case = case.with_all_steps()
+    resolved = resolve(case)
+    origin = case
     if isolate.applies(case, resolved.system):
         origin = isolate.with_any_partition(case)
         resolved = resolve(origin)

@@ -42,7 +42,8 @@ def applies(resolved: Resolved, kind: str) -> bool:
 def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:
     """Confine the run to ever fewer of its steps, or of groups of them. The facts need a trace."""
     assert facts.outcome.trace is not None
-    entries, until = facts.outcome.trace.entries, facts.evidence()[1]
+    entries = facts.outcome.trace.entries
+    until = facts.evidence()[1]
     taken = dict(steps_of(entries, until)) | dict.fromkeys(stopped_by_faults(entries, until), True)
     tolerated = facts.outcome.system.tolerated()
     kinds = tuple(

@@ -23,7 +23,8 @@ class Bursty(Generator):
     bursts: Sequence[Burst]
 
     def op(self, context: Context) -> Answer:
-        now, paced = context.time, self.paced
+        now = context.time
+        paced = self.paced
         if isinstance(paced, Paced):
             current = [each.interval for each in self.bursts if each.at <= now < each.at + each.lasts]
             interval = min(current, default=self.interval)

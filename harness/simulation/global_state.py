@@ -53,7 +53,8 @@ def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[P
                 found[place] = f"{Path(file).name} line {line}"
 
     def enter(frame: FrameType, _event: str, _argument: Any) -> Callable[..., Any] | None:
-        file, last = frame.f_code.co_filename, frame.f_lineno
+        file = frame.f_code.co_filename
+        last = frame.f_lineno
         if file not in files or len(found) == len(prints):
             return None
 

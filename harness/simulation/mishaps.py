@@ -36,7 +36,8 @@ def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
     late: dict[tuple[str, int], LateMessage] = {}
     seen = set()
     for each in arrivals:
-        delay, place = each.time - sent[each.message], (each.node, each.time // MOMENT_NS)
+        delay = each.time - sent[each.message]
+        place = (each.node, each.time // MOMENT_NS)
         if delay > (late[place].delay if place in late else usual):
             kind = str(each.fields.get("type"))
             late[place] = LateMessage(each.time, each.node, each.peer, kind, delay, each.message in seen)

@@ -44,7 +44,8 @@ def only_slow(case: RunSpec | None, resolved: Resolved, checks: Sequence[CheckRe
 
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
     """Return whether patient clients get the answer whose lack is the violation."""
-    evidence, bound = stall.evidence, simulated_patience(resolved.system.recovery)
+    evidence = stall.evidence
+    bound = simulated_patience(resolved.system.recovery)
     if case.operation_timeout * SECOND >= bound:
         return False
     began: int = evidence.get("from", evidence.get("time"))

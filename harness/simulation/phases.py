@@ -36,7 +36,8 @@ class Load:
     """The generators of one run. One workload makes all, since its last operations depend on the others."""
 
     def __init__(self, case: RunSpec, resolved: Resolved) -> None:
-        self._case, self._resolved = case, resolved
+        self._case = case
+        self._resolved = resolved
         self._workload = resolved.workload_for(case)
         self._heard: dict[str, int] = {}
         """By node, how many of its notes the workload has been offered."""
@@ -51,8 +52,10 @@ class Load:
 
     def final(self, lines: Sequence[Mapping[str, Any]]) -> Liftable:
         """Return the final operations and the reads of every key. `lines` is the growing history."""
-        case, workload = self._case, self._workload
-        options, random = workload.settle(case.workload_options), Random(f"{case.seed}/final")
+        case = self._case
+        workload = self._workload
+        options = workload.settle(case.workload_options)
+        random = Random(f"{case.seed}/final")
         if case.mix is UNSET:  # such a stored run had final operations that knew nothing of the others
             return self._resolved.workload().final_generator(options, random)
         workload.catch_up_seconds = self._resolved.system.recovery
@@ -81,11 +84,12 @@ class Load:
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
         """Tell the workload the notes that it awaits, as far as they are new."""
-        for node, node_notes in notes.items() if self._workload.awaited_notes else ():
-            for note in node_notes[self._heard.get(node, 0) :]:
-                if note.kind in self._workload.awaited_notes:
-                    self._workload.take_note(node, note.kind, note.fields)
-            self._heard[node] = len(node_notes)
+        if self._workload.awaited_notes:
+            for node, node_notes in notes.items():
+                for note in node_notes[self._heard.get(node, 0) :]:
+                    if note.kind in self._workload.awaited_notes:
+                        self._workload.take_note(node, note.kind, note.fields)
+                self._heard[node] = len(node_notes)
 
 
 @dataclass(frozen=True, slots=True)

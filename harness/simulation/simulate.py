@@ -126,7 +126,8 @@ def simulate(
     """
     classes = simulated_classes(case, resolved)
     check_simulable(resolved.system)
-    system, members = resolved.system, resolved.members(case)
+    system = resolved.system
+    members = resolved.members(case)
     world = SimulatedCluster(
         members,
         classes,
@@ -171,8 +172,10 @@ def simulate(
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())
         nemesis = nemesis_for(case, resolved, world, interpreter, journal, probes=case.probes is not False)
-        seen_served, stuck = Served(history.lines), StuckNodes(case, resolved, history.lines)
-        recovery, patience = round(case.plan.recovery * SECOND), round(case.patience * SECOND)
+        seen_served = Served(history.lines)
+        stuck = StuckNodes(case, resolved, history.lines)
+        recovery = round(case.plan.recovery * SECOND)
+        patience = round(case.patience * SECOND)
         has_served = False
 
         def is_recovery_over(now: int) -> bool:
@@ -195,7 +198,8 @@ def simulate(
             served=is_recovery_over,
             fail_fast=enough is not None,
         )
-    entries, hosts = world.trace.entries if world.trace else [], world.processes.hosts
+    entries = world.trace.entries if world.trace else []
+    hosts = world.processes.hosts
     logs = world.processes.logs
     return SimulatedOutcome(
         system=system,
@@ -252,7 +256,8 @@ class Served:
     def __call__(self, now: int) -> bool:
         """Scan the lines since the previous call. The first call marks the heal."""
         if self._position < 0:
-            self._position, self.since = len(self._lines), now
+            self._position = len(self._lines)
+            self.since = now
         for line in self._lines[self._position :]:
             if line["type"] == "invoke":
                 self._open.add(line["process"])

@@ -109,7 +109,8 @@ def keep_case(
 def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
     """Return a callback that checks the run so far, and appends a violation's summary to `found`."""
     resolved = prepared.resolved
-    examiner, taken = LiveChecker(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT), 0
+    examiner = LiveChecker(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT)
+    taken = 0
 
     def enough(history: Lines, notes: Mapping[str, Any]) -> bool:
         nonlocal taken

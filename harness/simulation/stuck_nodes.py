@@ -32,7 +32,8 @@ class StuckNodes:
     """Watches `lines`, the growing history of a run."""
 
     def __init__(self, case: RunSpec, resolved: Resolved, lines: Sequence[Mapping[str, Any]]) -> None:
-        self._lines, self._homes = lines, list(islice(cycle(resolved.served(case)), case.concurrency))
+        self._lines = lines
+        self._homes = list(islice(cycle(resolved.served(case)), case.concurrency))
         self._patience = simulated_patience(resolved.system.recovery)
         self._next_look = 0
         # Right after the faults, a few failures mean nothing.

@@ -77,10 +77,8 @@ def locate_code(
     folder = next((each for each in working if _has_code(each, named, code, as_it_was=as_it_was)), None)
     if folder is None:
         why = "no working copy is as it was in the run" if as_it_was else "no working copy was found"
-        folder, sentence = (
-            directory.resolve() / CODE,
-            f"Using the run's copy of the code, {directory / CODE}: {why}.",
-        )
+        folder = directory.resolve() / CODE
+        sentence = f"Using the run's copy of the code, {directory / CODE}: {why}."
         _restore_permissions(folder, code)
     else:
         top = _shown(folder / PurePosixPath(named[first].path).parts[0])
@@ -182,7 +180,9 @@ def _ends_alike(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
 
 def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iterator[Path]:
     """Yield where the file that a reference means may be, in the order of the list above."""
-    place, original, here = _split(name)[0], Path(file.original), Path.cwd()
+    place = _split(name)[0]
+    original = Path(file.original)
+    here = Path.cwd()
     stated = (
         Path(place, PACKAGE) if file.path.endswith(PACKAGE) and not place.endswith(".py") else Path(place)
     )
@@ -219,7 +219,8 @@ def _below(folders: Sequence[Path], parts: Sequence[str]) -> Iterator[Path]:
 
 def _folder_of(place: Path, file: SourceFile) -> Path | None:
     """Return the folder that corresponds to a run's `code` if a file is at a place, unless that is a copy."""
-    place, parts = Path(os.path.normpath(place)), PurePosixPath(file.path).parts
+    place = Path(os.path.normpath(place))
+    parts = PurePosixPath(file.path).parts
     if place.parts[-len(parts) :] != parts or run_with_copy(place):
         return None
     return place.parents[len(parts) - 1]

@@ -157,10 +157,12 @@ def as_typed(settings: Mapping[str, Any]) -> str:
 def _validate_settings(system: type[System], settings: Mapping[str, Any], usual: Sequence[Member]) -> None:
     """Validate settings by building all nodes and calling `serves`: only the system knows their ranges."""
     members = [each._replace(settings={**each.settings, **settings}) for each in usual]
-    names, refusal = [each.name for each in usual], f"{system.name} can't work with {as_typed(settings)}"
+    names = [each.name for each in usual]
+    refusal = f"{system.name} can't work with {as_typed(settings)}"
     try:
-        for member in members if can(system, STEPS) else ():
-            system.roles[member.role].node(member, members)
+        if can(system, STEPS):
+            for member in members:
+                system.roles[member.role].node(member, members)
         serves = system.serves(Up(members, names))
     except Exception as error:
         raise UsageError(f"{refusal}: {str(error).removesuffix('.')}.") from error

@@ -39,7 +39,8 @@ def sample_messages(
     members: Sequence[Member],
 ) -> MessageSamples:
     """Return a request for each kind of operation, and some messages for each peer message handler."""
-    made, random = workload(), Random("speech")
+    made = workload()
+    random = Random("speech")
     operations = {
         event.f: event
         for event in simulate(made.generator(made.settle({}), random), crashing, limit=SAMPLED_OPERATIONS)

@@ -238,7 +238,8 @@ def finish(directory: RunDirectory, record: RunRecord, outcome: Outcome) -> RunR
 
 def describe(path: Path) -> FileRecord:
     """Return the number of lines in a file, and the digest of what it holds."""
-    digest, lines = hashlib.sha256(), 0
+    digest = hashlib.sha256()
+    lines = 0
     with path.open("rb") as file:
         while block := file.read(1 << 20):
             digest.update(block)

@@ -68,7 +68,8 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
     base = os.path.commonpath([each.parent for each in (*roots, *kept)])
     copied = []
     for file in sorted(loaded | kept):
-        path, mode = file.relative_to(base), file.stat().st_mode
+        path = file.relative_to(base)
+        mode = file.stat().st_mode
         copy = directory / CODE / path
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, copy)

@@ -226,7 +226,8 @@ def is_quick(case: RunSpec) -> bool:
 
 def settled_at(case: RunSpec) -> int | None:
     """Return from which time on a case that is not quick becomes so, None if it may never."""
-    settles, adversary = case.environment.settles, case.environment.network.adversary
+    settles = case.environment.settles
+    adversary = case.environment.network.adversary
     if not isinstance(settles, int) or _has_slow_overrides(case):
         return None
     return max(settles, adversary.until if adversary else 0)

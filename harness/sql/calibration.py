@@ -46,7 +46,8 @@ def calibrate(database: Database) -> None:
 
 def _slowest_statement(database: Database, level: str) -> float:
     """Return the usual seconds of the slowest kind of statement. The commit of a write is one kind."""
-    session, table = database.primary.sessions[0], database.table
+    session = database.primary.sessions[0]
+    table = database.table
     samples = [each.sql(table, database.upsert) for kind, each in SAMPLES.items() if kind in database.kinds]
     rounds: list[list[float]] = []
     for _ in range(ROUNDS):
@@ -64,7 +65,8 @@ def _slowest_statement(database: Database, level: str) -> float:
 
 def _most_open(database: Database, side: Side, level: str) -> int:
     """Open a transaction that only reads on one connection after the other, and count those that answer."""
-    opening, opened = [*side.begin(level), FINAL_READS[0].sql(database.table)], 0
+    opening = [*side.begin(level), FINAL_READS[0].sql(database.table)]
+    opened = 0
     seconds = SLOW_SECONDS + len(opening) * database.blocking.patience(careful=True)
     for session in side.sessions:
         answers = [session.send(each) for each in opening]
@@ -78,11 +80,14 @@ def _most_open(database: Database, side: Side, level: str) -> int:
 
 def _query_for_blocked(database: Database, level: str) -> str:
     """Block one update by another, and return the first of the engine's queries that tells of it."""
-    blocking, table, (holder, waiter, third) = database.blocking, database.table, database.primary.sessions
+    blocking = database.blocking
+    table = database.table
+    (holder, waiter, third) = database.primary.sessions
     queries = [each for each in database.engine.blocked if blocking.count(each, table) == 0]
     if not queries:
         return ""
-    update, begin = SAMPLES["update"].sql(table), database.primary.begin(level)
+    update = SAMPLES["update"].sql(table)
+    begin = database.primary.begin(level)
 
     def first_that_tells(candidates: Sequence[str]) -> str:
         deadline = time.monotonic() + BLOCK_SECONDS + blocking.patience(careful=True)

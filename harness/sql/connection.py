@@ -43,7 +43,8 @@ class Connection:
         Raises:
             UsageError: the driver is missing, the endpoint is down, or it refuses the login.
         """
-        self.endpoint, self._engine = endpoint, engine
+        self.endpoint = endpoint
+        self._engine = engine
         self._db: Any = None
         self._queue: SimpleQueue[tuple[str | None, Future[Answer]]] = SimpleQueue()
         connected: Future[Answer] = Future()
@@ -126,7 +127,8 @@ class Connection:
                 self.run("ROLLBACK")  # without autocommit, the probe has begun another
 
     def _serve(self, connected: Future[Answer], *, commits_each: bool) -> None:
-        engine, has_committed = self._engine, False
+        engine = self._engine
+        has_committed = False
         try:
             db = self._db = engine.connect(self.endpoint)
             cursor = db.cursor()

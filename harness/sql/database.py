@@ -44,7 +44,8 @@ class Side:
     """The connections to one endpoint: one for each transaction, and one for all else."""
 
     def __init__(self, engine: Engine, endpoint: Endpoint, stack: ExitStack) -> None:
-        self.engine, self.endpoint = engine, endpoint
+        self.engine = engine
+        self.endpoint = endpoint
         self.admin = Connection(engine, endpoint, commits_each=True)
         stack.callback(lambda: close_all([self.admin]))
         self.sessions: list[Connection] = []
@@ -73,7 +74,9 @@ class Database:
     """Our connections and scratch tables in one database. `open_database` makes it."""
 
     def __init__(self, table: str, primary: Side, replica: Side | None) -> None:
-        self.engine, self.primary, self.replica = primary.engine, primary, replica
+        self.engine = primary.engine
+        self.primary = primary
+        self.replica = replica
         self.table = table
         self.levels: dict[str, str] = {}
         """The levels that work, each with the one that transactions on the replica get instead."""
@@ -98,7 +101,9 @@ class Database:
 
     def inspect(self, accepted: Collection[str]) -> None:
         """Look for hazards and tell of them, before the first write. Raises UsageError."""
-        engine, ask, self._accepted = self.engine, self.primary.admin.rows, accepted
+        engine = self.engine
+        ask = self.primary.admin.rows
+        self._accepted = accepted
         inspections = [self._inspection(self.primary)]
         engine.inspect_role(ask, inspections[0])
         self._create = engine.inspect(ask, inspections[0])
@@ -155,7 +160,8 @@ class Database:
         self.reset(table)
 
     def _create_table(self, table: str) -> None:
-        run, statements = self.primary.admin.run, [each.format(table=table) for each in self._create]
+        run = self.primary.admin.run
+        statements = [each.format(table=table) for each in self._create]
         optional = [
             each.format(table=table) for each in (self.engine.keep_unanalyzed, self.engine.grant) if each
         ]
@@ -208,7 +214,8 @@ class Database:
     def await_replica(self, table: str, seconds: float) -> bool:
         """Wait until the replica has the committed rows of a table, and return whether it does."""
         assert self.replica is not None
-        read, deadline = FINAL_READS[0], time.monotonic() + seconds
+        read = FINAL_READS[0]
+        deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             with suppress(StatementError):  # the table may not have arrived yet
                 original, copy = (
@@ -225,7 +232,9 @@ class Database:
         Raises:
             UsageError: not even a transaction that reads works.
         """
-        engine, primary, read = self.engine, self.primary, FINAL_READS[0].sql(self.table)
+        engine = self.engine
+        primary = self.primary
+        read = FINAL_READS[0].sql(self.table)
         refusals = {level: primary.refusal(level, self.table, [read]) for level in engine.levels}
         working = [level for level in engine.levels if not refusals[level]]
         if not working:
@@ -360,7 +369,8 @@ def open_database(
                 OSError, RuntimeError, ImportError
             ):  # `--clean` finds the tables without a record, too
                 record.claim()
-                record.has_data, record.was_found = True, engine.in_a_file  # a path can't lead elsewhere
+                record.has_data = True
+                record.was_found = engine.in_a_file  # a path can't lead elsewhere
                 record.save()
 
         @stack.callback

@@ -181,7 +181,8 @@ class MySQL(Engine):
     reuses_table = True
 
     def connect(self, endpoint: Endpoint) -> Any:
-        usual, fixed = {"connect_timeout": CONNECT_SECONDS}, {"autocommit": True}
+        usual = {"connect_timeout": CONNECT_SECONDS}
+        fixed = {"autocommit": True}
         connect = partial(mysql.connect, _driver("pymysql", "PyMySQL"), endpoint, usual=usual, fixed=fixed)
         db = connect()
         db.cancel = mysql.make_cancellable(db, connect)  # PyMySQL has no such method

@@ -46,7 +46,8 @@ def remove_leftovers(
         UndecidedError: a table is still there.
     """
     with ExitStack() as stack:
-        dead, live = dict[str, "UndoRecord"](), list[str]()
+        dead = dict[str, "UndoRecord"]()
+        live = list[str]()
         for record in undo_records():
             if not record.claim():
                 live.append(record.data_name)
@@ -84,13 +85,17 @@ class _Place:
     def __init__(
         self, engine: Engine, endpoint: Endpoint, accepted: Collection[str], stack: ExitStack
     ) -> None:
-        self._engine, self._endpoint, self._accepted, self._stack = engine, endpoint, accepted, stack
+        self._engine = engine
+        self._endpoint = endpoint
+        self._accepted = accepted
+        self._stack = stack
         self._admin: Connection | None = None
         self._folder: Path | None = None
         self._exists = not is_temporary(engine, endpoint)
         if engine.in_a_file and self._exists:
             file = file_of(endpoint)
-            self._endpoint, self._folder = replace(endpoint, path=str(file)), file.parent
+            self._endpoint = replace(endpoint, path=str(file))
+            self._folder = file.parent
             self._exists = file.exists()
 
     def names(self) -> list[str]:

@@ -54,7 +54,9 @@ class Statement(Struct, frozen=True, omit_defaults=True):
 
     def sql(self, table: str, upsert: str = "") -> str:
         """Return the statement's text. `upsert` is one of `Engine.upserts`."""
-        where, k, v = self.where.sql(), self.v // 10, self.v
+        where = self.where.sql()
+        k = self.v // 10
+        v = self.v
         insert = f"INSERT INTO {table} VALUES ({self.where.low}, {k}, {v})"
         return {
             "select": f"SELECT * FROM {table}{where}",
@@ -81,7 +83,8 @@ class Statement(Struct, frozen=True, omit_defaults=True):
 
     def action(self, result: Any = None) -> list[Any]:
         """Return the statement as an action of a history."""
-        predicate, key = self.where.predicate(), self.where.low
+        predicate = self.where.predicate()
+        key = self.where.low
         action: list[Any] = {
             "select": ["rp", predicate, result],
             "lock": ["lock", predicate, result],

@@ -143,7 +143,9 @@ def step_through(
 
 class _Stepper:
     def __init__(self, database: Database, level: str, trial: Schedule, table: str, *, careful: bool) -> None:
-        self._database, self._trial, self._table = database, trial, table
+        self._database = database
+        self._trial = trial
+        self._table = table
         self._patience = database.blocking.patience(careful=careful)
         self._replica_seconds = REPLICA_SECONDS if careful else max(REPLICA_LAG_SECONDS, self._patience)
         self._releases: list[float] = []
@@ -173,7 +175,8 @@ class _Stepper:
         yield _Send("COMMIT" if program.commits else "ROLLBACK", ends_turn=True)
 
     def run(self) -> Recording:
-        observer, transactions = len(self._transactions), self._transactions
+        observer = len(self._transactions)
+        transactions = self._transactions
         for kind in ("invoke", "ok"):
             self._log(observer, kind, "init", {str(key): value for key, value in INITIAL.items()})
         turns = [transactions[turn] for turn in self._trial.turns]
@@ -216,7 +219,8 @@ class _Stepper:
             send, answer = own.blocked or self._send(own)
             own.blocked = None
             if not answer.done():
-                own.blocked, own.releases_seen = (send, answer), len(self._releases)
+                own.blocked = (send, answer)
+                own.releases_seen = len(self._releases)
                 self._show(own, send, "blocks")
                 if send.begins and not self._database.engine.in_a_file:
                     self._upset("a transaction could not begin while another was open")
@@ -237,7 +241,8 @@ class _Stepper:
         send = own.todo.popleft()
         if send.statement and own.invocation:
             own.invocation["value"].append(send.statement.action())
-        answer, own.sent_at = own.connection.send(send.sql), time.monotonic()
+        answer = own.connection.send(send.sql)
+        own.sent_at = time.monotonic()
         if not any(each.is_open for each in self._transactions if each is not own):
             if not wait([answer], STALL_SECONDS).done:
                 raise own.connection.stalled()

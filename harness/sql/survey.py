@@ -270,18 +270,21 @@ class Surveyor:
             UsageError: the database refuses a level that was asked for.
             UndecidedError: it stops answering.
         """
-        database, engine = self.database, self.database.engine
+        database = self.database
+        engine = self.database.engine
         chosen = [each for each in database.levels if not levels or each in levels or each in expected]
         by_default = [each for each in engine.levels if not levels or each in levels][-1]
         expected = expected or {by_default: engine.levels[by_default]}
         for level in {*levels, *expected} - database.levels.keys():
             why = next(each for each in database.remarks if each.startswith(level))
             raise UsageError(f"{why} Name another level with --consistency.")
-        columns, deadline = [], time.monotonic() + self.seconds
+        columns = []
+        deadline = time.monotonic() + self.seconds
         weights = [1 + (level in expected) for level in chosen]
         for place, level in enumerate(chosen):
             definition = expected.get(level, engine.levels[level])
-            known, documented = shapes(database.kinds), engine.documented.get(level, ())
+            known = shapes(database.kinds)
+            documented = engine.documented.get(level, ())
             column = Column(level, definition, documented, level in expected, len(known), set(known))
             share = (deadline - time.monotonic()) * weights[place] / sum(weights[place:])
             self._fill(column, time.monotonic() + share)
@@ -291,7 +294,8 @@ class Surveyor:
         return Survey(self.where, columns, [*database.remarks, *untried])
 
     def _fill(self, column: Column, deadline: float) -> None:
-        attempts, deviations = Counter[tuple[str, bool]](), 0
+        attempts = Counter[tuple[str, bool]]()
+        deviations = 0
         for place, trial in enumerate(trials(self.database.kinds, Random(self.where.seed))):
             if place < min(column.required, self.trials):
                 # A known shape may be the only one of its anomaly, so it gets more patience and attempts.
@@ -321,7 +325,8 @@ class Surveyor:
             column.contended += recording.commits > 1
             column.has_written |= recording.has_written
         if finding:
-            anomaly, is_forbidden = finding.anomaly, column.definition in finding.breaks
+            anomaly = finding.anomaly
+            is_forbidden = column.definition in finding.breaks
             column.seen[anomaly] += 1
             column.forbidden.update([anomaly] * is_forbidden)
             column.broken.update(() if anomaly in column.documented else finding.breaks)

@@ -78,9 +78,16 @@ def _shape(turns: str, *programs: Sequence[Statement] | Program) -> Schedule:
 
 
 def _shapes() -> Iterator[tuple[Schedule, str]]:
-    r1, r3, w1, w3 = _on("select", 1), _on("select", 3), _on("update", 1, 1), _on("update", 3, 3)
-    everything, lock1, lock3 = Statement("select"), _on("lock", 1), _on("lock", 3)
-    insert2, insert4, twos = _on("insert", 2, 2), _on("insert", 4, 2), Where("k", 2, 2)
+    r1 = _on("select", 1)
+    r3 = _on("select", 3)
+    w1 = _on("update", 1, 1)
+    w3 = _on("update", 3, 3)
+    everything = Statement("select")
+    lock1 = _on("lock", 1)
+    lock3 = _on("lock", 3)
+    insert2 = _on("insert", 2, 2)
+    insert4 = _on("insert", 4, 2)
+    twos = Where("k", 2, 2)
     yield _shape("122112", [w1, w3], [w1, w3]), "G0"
     yield _shape("1221", Program((w1,), commits=False), [r1]), "G1a"
     yield _shape("11221", [replace(w1, undone=True), r1], [r1]), "G1a"
@@ -195,9 +202,10 @@ def _random_statement(kinds: Collection[str], random: Random) -> Statement:
 def smaller(trial: Schedule) -> Iterator[Schedule]:
     """Yield the trial without one transaction, without one statement, or with a plainer statement."""
     programs = trial.programs
-    for number in range(len(programs)) if len(programs) > 1 else ():
-        turns = [turn - (turn > number) for turn in trial.turns if turn != number]
-        yield _trial([*programs[:number], *programs[number + 1 :]], turns)
+    if len(programs) > 1:
+        for number in range(len(programs)):
+            turns = [turn - (turn > number) for turn in trial.turns if turn != number]
+            yield _trial([*programs[:number], *programs[number + 1 :]], turns)
     for number, program in enumerate(programs):
         own = [place for place, turn in enumerate(trial.turns) if turn == number]
         for place, statement in enumerate(program.statements):

@@ -62,7 +62,8 @@ class SqlFinding(NamedTuple):
 
 def finding_of(recording: Recording) -> SqlFinding | None:
     """Return what is wrong with a trial, or None if it is serializable."""
-    group, budget = group_of(recording.history), Budget()
+    group = group_of(recording.history)
+    budget = Budget()
     anomaly = name_of(group, group.transactions, budget)
     if anomaly is None:
         return None
@@ -187,7 +188,8 @@ def store_witness(store: Path, spec: Spec, anomaly: str, recording: Recording) -
     Raises:
         UsageError: the store can't be written.
     """
-    now, script = datetime.now(UTC), recording.script
+    now = datetime.now(UTC)
+    script = recording.script
     record = WitnessRecord(
         started=now.isoformat(), spec=spec, anomaly=anomaly, trial=recording.trial, script=script
     )

@@ -192,7 +192,8 @@ def locked(path: Path) -> contextlib.ExitStack:
     """Lock a directory until the returned stack is closed, if the file system has locks."""
     import fcntl
 
-    lock, descriptor = contextlib.ExitStack(), os.open(path, os.O_RDONLY)
+    lock = contextlib.ExitStack()
+    descriptor = os.open(path, os.O_RDONLY)
     lock.callback(os.close, descriptor)
     with contextlib.suppress(OSError):
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

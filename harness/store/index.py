@@ -112,7 +112,8 @@ class Query:
 
     def condition(self) -> tuple[str, list[str]]:
         """Return the SQL condition and its parameters."""
-        parts, values = ["1"], []
+        parts = ["1"]
+        values = []
         for name in ("system", "verdict", "workload", "backend"):
             if (value := getattr(self, name)) is not None:
                 parts.append(f"{name} = ?")
@@ -195,7 +196,8 @@ class Index:
                 continue  # not a run directory
             row, faults = row_of(directory)
             row = {"path": path, **row}
-            names, places = ", ".join(row), ", ".join("?" * len(row))
+            names = ", ".join(row)
+            places = ", ".join("?" * len(row))
             self._database.execute("DELETE FROM runs WHERE path = ?", (path,))
             made = self._database.execute(
                 f"INSERT INTO runs ({names}) VALUES ({places})",  # noqa: S608  as above

@@ -104,7 +104,8 @@ class _Verdict(Struct):
 
 
 Stored = TypeVar("Stored", _Record, _Verdict)
-_RECORD, _VERDICT = Decoder(_Record), Decoder(_Verdict)
+_RECORD = Decoder(_Record)
+_VERDICT = Decoder(_Verdict)
 
 
 def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, str], int]]:
@@ -119,10 +120,8 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     except (OSError, DecodeError, UnicodeDecodeError) as error:
         return _damaged(directory, f"The run's run.json or verdict.json can't be read: {error}."), {}
     spec = record.spec
-    faults = Counter(
-        (each.fault, str((each.triggered_by or {}).get("effect", PLANNED)))
-        for each in (record.outcome.faults if record.outcome else ())
-    )
+    injected = record.outcome.faults if record.outcome else ()
+    faults = Counter((each.fault, str((each.triggered_by or {}).get("effect", PLANNED))) for each in injected)
     network = spec.environment.network
     shares = {"lossy": network.loss, "duplicate": network.duplicate, "reorder": network.reorder}
     lasting = {fault for fault, share in shares.items() if share}

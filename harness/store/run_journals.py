@@ -206,7 +206,8 @@ def read_journals(store: Path, database: sqlite3.Connection) -> None:
     known = dict(database.execute("SELECT source, read FROM journals"))
     there = {path.relative_to(store).as_posix(): path for pattern in JOURNALS for path in store.glob(pattern)}
     for source in known.keys() | there.keys():
-        size, read = there[source].stat().st_size if source in there else 0, known.get(source, 0)
+        size = there[source].stat().st_size if source in there else 0
+        read = known.get(source, 0)
         if size < read:  # the journal was removed or replaced
             database.execute("DELETE FROM others WHERE source = ?", (source,))
             database.execute("DELETE FROM tried WHERE source = ?", (source,))

@@ -15,7 +15,8 @@ Result = TypeVar("Result")
 
 def internal_error(error: Exception) -> str:
     """Name an unexpected exception and the line that raised it, as part of a sentence."""
-    place, traceback = "", error.__traceback__
+    place = ""
+    traceback = error.__traceback__
     while traceback is not None:
         place = f", at {Path(traceback.tb_frame.f_code.co_filename).name}:{traceback.tb_lineno}"
         traceback = traceback.tb_next

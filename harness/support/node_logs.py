@@ -62,12 +62,15 @@ class NodeLog(NamedTuple):
 
     def _arrivals(self) -> tuple[list[int], list[float]]:
         """Return the sizes that the log had, and the second of each (`agent/log_times.py`)."""
-        file, sizes, times = self.path.with_name(LOG_TIMES), [], []
-        for line in file.read_bytes().split(b"\n")[:-1] if file.is_file() else ():
-            size, _, time = line.strip().partition(b" ")
-            if size.isdigit() and time.isdigit():
-                sizes.append(int(size))
-                times.append((int(time) - self.origin) / SECOND)
+        file = self.path.with_name(LOG_TIMES)
+        sizes = []
+        times = []
+        if file.is_file():
+            for line in file.read_bytes().split(b"\n")[:-1]:
+                size, _, time = line.strip().partition(b" ")
+                if size.isdigit() and time.isdigit():
+                    sizes.append(int(size))
+                    times.append((int(time) - self.origin) / SECOND)
         return sizes, times
 
     def _by_arrival(self, sizes: list[int], times: list[float], moment: float) -> Iterator[LogLine]:
@@ -83,7 +86,8 @@ class NodeLog(NamedTuple):
 
     def news_since(self, moment: float, most: int) -> list[str]:
         """Return the most telling errors and new kinds of line from a second of the run on, each once."""
-        logged, news = self.lines_around(moment), dict[str, LogLine]()
+        logged = self.lines_around(moment)
+        news = dict[str, LogLine]()
         logged = logged or self.last_lines(moment)
         earlier = {kind_of(line.text) for line in logged if line.time < moment}
         for line in (line for line in logged if line.time >= moment):
@@ -138,11 +142,13 @@ def most_telling(
         return list(lines)
     counts = Counter(kind_of(line.text) for line in logged)
     routine = max(ROUTINE_PER_SECOND * (logged[-1].time - logged[0].time), MIN_ROUTINE)
-    repeats, ranks = Counter[tuple[str, str, int]](), {}
+    repeats = Counter[tuple[str, str, int]]()
+    ranks = {}
     is_far = [all(abs(line.time - time) > NEAR_SECONDS for time in events) for line in lines]
     for number in sorted(range(len(lines)), key=lambda number: (is_far[number], -number)):
         line = lines[number]
-        kind, close = kind_of(line.text), closeness(line)
+        kind = kind_of(line.text)
+        close = closeness(line)
         repeated = repeats[line.node, kind, close]
         if counts[kind] <= routine or (close and not repeated):
             ranks[number] = (repeated, -close, is_far[number], not COMPLAINT.search(line.text), counts[kind])

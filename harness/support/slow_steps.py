@@ -42,7 +42,8 @@ def shown_by(display: Display | None) -> Iterator[None]:
 @contextmanager
 def slow_step(title: str) -> Iterator[SlowStep]:
     """Mark a block as one step. Steps within it are not shown."""
-    step, display = SlowStep(title), _display.get()
+    step = SlowStep(title)
+    display = _display.get()
     if display is None:
         yield step
         return

@@ -54,7 +54,8 @@ class Subcommand:
         self.store = store
         self._limit = seconds + GRACE_SECONDS
         self._deadline = monotonic() + self._limit
-        self._output, self._log = tempfile.TemporaryFile(), tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes them
+        self._output = tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes it
+        self._log = tempfile.TemporaryFile()  # noqa: SIM115  as above
         words = [*words, *(["--store", str(store)] if takes_store else []), "--json"]
         self._process: subprocess.Popen[bytes] | _Fork
         with _lock_to_pass_on(store) as locks:

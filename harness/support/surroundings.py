@@ -98,7 +98,8 @@ class Surroundings:
     @contextmanager
     def entered(self) -> Iterator[None]:
         """Give this process the run's `environment`, and its folder if that still exists, for a block."""
-        before, during = dict(os.environ), self.environment()
+        before = dict(os.environ)
+        during = self.environment()
         try:
             os.environ.clear()
             os.environ.update(during)
@@ -114,7 +115,8 @@ class Surroundings:
 
 def _contexts(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the current contexts of kubectl and docker, which are kept in files and aim those programs."""
-    home, contexts = Path(environment.get("HOME", "/")), dict[str, str]()
+    home = Path(environment.get("HOME", "/"))
+    contexts = dict[str, str]()
     files = {
         "kubectl's context": (environment.get("KUBECONFIG") or str(home / ".kube/config")).split(os.pathsep),
         "docker's context": [str(Path(environment.get("DOCKER_CONFIG") or home / ".docker", "config.json"))],

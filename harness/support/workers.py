@@ -77,7 +77,9 @@ def in_order(job: Job, tasks: Iterable[Any], jobs: int, ahead: int = 4096) -> Ge
     if jobs == 1:
         yield from map(job.prepare(), tasks)
         return
-    rest, waiting, done = iter(tasks), deque[Any](), dict[Any, Any]()
+    rest = iter(tasks)
+    waiting = deque[Any]()
+    done = dict[Any, Any]()
     with Pool(job, jobs) as pool:
         while True:
             for task in islice(
@@ -115,8 +117,11 @@ class Pool:
         handful: int = TASKS_PER_BATCH,
         longest: float | None = TASK_TIMEOUT_SECONDS,
     ) -> None:
-        self._job, self._lost, self._start = job, lost, start
-        self._handful, self._longest = handful, longest
+        self._job = job
+        self._lost = lost
+        self._start = start
+        self._handful = handful
+        self._longest = longest
         self._workers: list[_Worker] = []
         for _ in range(jobs):
             self._workers.append(self._new_worker())
@@ -140,7 +145,8 @@ class Pool:
         Raises:
             HarnessError: a task was lost, and there is no `lost`.
         """
-        rest, heard = iter(numbers), monotonic()
+        rest = iter(numbers)
+        heard = monotonic()
         while True:
             for worker in self._workers:
                 if not worker.open:

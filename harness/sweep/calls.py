@@ -154,7 +154,8 @@ class Calls:
     def trials(self, scripts: Sequence[Script]) -> tuple[Trial, ...]:
         """Return the trials of one run, each on a key of its own. Their values are the workload's."""
         samples = {name: cycle(calls) for name, calls in self._samples.items()}
-        numbers, trials = count(FIRST_KEY), list[Trial]()
+        numbers = count(FIRST_KEY)
+        trials = list[Trial]()
         for script in scripts:
             if not script.goes_on:
                 number = next(numbers)

@@ -116,7 +116,8 @@ class DiskSteps(Steps):
         """The maintenance task of each baseline run that is still to come."""
         self._points: dict[tuple[str, str, bool], tuple[DiskPoint, str | None]] = {}
         """Each point and the task that led there: by effect, previous call, and whether in a recovery."""
-        self._start_seconds, self._node_count = 0.0, 1
+        self._start_seconds = 0.0
+        self._node_count = 1
 
     def next_baseline(self) -> Plan | None:
         if not self._tasks:
@@ -128,7 +129,8 @@ class DiskSteps(Steps):
         return replace(plan, duration=plan.duration + STRIKING_SECONDS)
 
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
-        task, outcome = self._tasks.pop(0), read_record(run).outcome
+        task = self._tasks.pop(0)
+        outcome = read_record(run).outcome
         assert outcome is not None
         self.learned_from.append(str(run.path))
         if verdict["valid"] == "unknown":
@@ -165,9 +167,12 @@ class DiskSteps(Steps):
     def _experiments_at(
         self, point: DiskPoint, task: str | None, *, in_recovery: bool
     ) -> Iterator[Experiment]:
-        call, group, where = point.effect.partition(" ")[0], LOAD, dict[str, Any](follows=point.follows)
+        call = point.effect.partition(" ")[0]
+        group = LOAD
+        where = dict[str, Any](follows=point.follows)
         if in_recovery:
-            group, where["recovery"] = RECOVERY, True
+            group = RECOVERY
+            where["recovery"] = True
         elif task is not None:
             group = f"during {task}"
         if besides := self._narrower_patterns(point):
@@ -224,8 +229,10 @@ class DiskSteps(Steps):
         """Return a series of strikes at the point. One that is rare, or was missed, is awaited for longer."""
         (experiment,) = experiments
         crash = _crash_of(experiment)
-        fault, name = self._space.faults[crash.fault], split_aim(crash.fault)[0]
-        lasts, target = DOWN_SECONDS, TRIGGERED
+        fault = self._space.faults[crash.fault]
+        name = split_aim(crash.fault)[0]
+        lasts = DOWN_SECONDS
+        target = TRIGGERED
         if isinstance(fault, DiskError):
             lasts = FAILING_SECONDS
         elif isinstance(fault, Blackout):
@@ -242,7 +249,8 @@ class DiskSteps(Steps):
 
     def _control(self, fault: str, lasts: float) -> Plan:
         name, role = split_aim(fault)
-        period, target = lasts + LEAD_SECONDS, role and f"one of {role}"
+        period = lasts + LEAD_SECONDS
+        target = role and f"one of {role}"
         strikes = tuple(
             PlannedFault(f"control-{number}", name, lasts, at=round(number * period, 3), target=target)
             for number in range(1, CONTROL_STRIKES + 1)

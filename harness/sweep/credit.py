@@ -39,7 +39,8 @@ def credited_reply(script: Script, record: TrialRecord) -> str | None:
     struck = [message for message in (*record.messages, *record.others) if message.fault]
     if len(struck) < len(script.faults) or (record.was_bypassed and script.expected.is_awaited):
         return None
-    fault, expected = script.faults[-1], script.expected
+    fault = script.faults[-1]
+    expected = script.expected
     message = max(struck, key=lambda message: message.faults_before)
     if expected.names_key and not message.names_key:
         return None

@@ -35,7 +35,8 @@ def read_declared(system: type, operations: Collection[str], others: Collection[
     Raises:
         UsageError: it is malformed.
     """
-    where, sweeps = f"`sweeps` of {system.__name__}", getattr(system, "sweeps", {})
+    where = f"`sweeps` of {system.__name__}"
+    sweeps = getattr(system, "sweeps", {})
     form = (
         f'{where} must look like {{"order": (["cancel"], ["status"])}}: for each operation, those that race '
         "with it, then those that run afterwards."

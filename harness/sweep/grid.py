@@ -82,7 +82,8 @@ class Script(Struct, frozen=True, tag="messages"):
     @property
     def named_rival(self) -> str | None:
         """The rival as the grid names it."""
-        is_apart, is_beside = self.has_two_keys, self.nodes[0] == self.nodes[1]
+        is_apart = self.has_two_keys
+        is_beside = self.nodes[0] == self.nodes[1]
         if not (is_apart or is_beside):
             return self.rival
         return f"{self.rival} {RIVAL_PLACES[is_apart, is_beside]}"
@@ -184,9 +185,12 @@ def resumed(path: Path, digest: str) -> Grid:
     has_baselines = bool(grid.baselines) and all(is_run(path.parent / name) for name in grid.baselines)
     if grid.splitbrain != __version__ or not has_baselines:
         # The steps have to be learned anew and may differ, so only the findings carry over.
-        grid.baselines, grid.splitbrain = [], __version__
+        grid.baselines = []
+        grid.splitbrain = __version__
         grid.experiments = [experiment for experiment in grid.experiments if experiment.found]
     for experiment in grid.experiments:
         if experiment.result not in (Result.OK, Result.BROKEN):
-            experiment.result, experiment.attempts, experiment.misses = Result.NOT_TRIED, 0, 0
+            experiment.result = Result.NOT_TRIED
+            experiment.attempts = 0
+            experiment.misses = 0
     return grid

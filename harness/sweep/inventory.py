@@ -210,7 +210,8 @@ class Inventory:
         """Return each kind of message, with what these experiments have done to it."""
         for experiment in experiments:
             script = script_of(experiment)
-            point, reply = script.faults[-1].at, experiment.struck_reply
+            point = script.faults[-1].at
+            reply = experiment.struck_reply
             if experiment.result in (Result.OK, Result.BROKEN) and reply is not None:
                 self._note(Kind(point.kind, reply, point.is_known_by_reply), Status.STRUCK)
             else:

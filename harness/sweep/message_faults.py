@@ -187,16 +187,18 @@ def _experiment(scenario: Scenario, row: str, step: ScenarioStep, script: Script
 
 
 def _with_rivals(script: Script, survey: Survey) -> Iterator[tuple[Tier, Script]]:
-    name, fault = script.operation, script.faults[0].fault
+    name = script.operation
+    fault = script.faults[0].fault
     if fault not in HOLDS:
         yield Tier.LOSSES, script
     elif fault == trials.STALL and not survey.rivals_of(name):  # another worker may take the job over
         yield Tier.OTHERS, script
-    for rival in survey.rivals_of(name) if fault in HOLDS else ():
-        if rival == name and fault != trials.STALL:
-            yield Tier.ITSELF, replace(script, rival=rival)
-        elif survey.are_related(name, rival):
-            yield Tier.OTHERS, replace(script, rival=rival)
+    if fault in HOLDS:
+        for rival in survey.rivals_of(name):
+            if rival == name and fault != trials.STALL:
+                yield Tier.ITSELF, replace(script, rival=rival)
+            elif survey.are_related(name, rival):
+                yield Tier.OTHERS, replace(script, rival=rival)
 
 
 def _further_races(script: Script, survey: Survey, second_node: int | None) -> Iterator[Script]:
@@ -205,7 +207,8 @@ def _further_races(script: Script, survey: Survey, second_node: int | None) -> I
     A lock for each key, or for each node, hides a race from the usual rival. Some of these hold the message
     on the second node, so that each step is held on two nodes at no further cost.
     """
-    name, own = script.operation, script.nodes[0]
+    name = script.operation
+    own = script.nodes[0]
     related = [rival for rival in survey.rivals_of(name) if survey.are_related(name, rival)]
     yield from (replace(script, rival=rival) for rival in survey.rivals_of(name) if rival not in related)
     apart = [replace(script, rival=rival, has_two_keys=True) for rival in survey.rivals_on_other_keys(name)]

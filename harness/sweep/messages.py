@@ -81,12 +81,17 @@ class MessageSteps(Steps):
         self._faults = MessageFaults(usual, faults, lease)
         super().__init__({name: MESSAGE_FAULTS[name] for name in self._faults.names})
         system, workload = usual.resolved.system, usual.resolved.workload
-        self._has_jobs, self._rate = bool(workload.awaited_notes), usual.spec.rate
-        self._calls, self._sizes = calls_of(usual), Counter(member.role for member in usual.spec.members)
+        self._has_jobs = bool(workload.awaited_notes)
+        self._rate = usual.spec.rate
+        self._calls = calls_of(usual)
+        self._sizes = Counter(member.role for member in usual.spec.members)
         self._recovery = system.recovery if self._calls.finals else 0.0  # they may expect it to catch up
         self._declared = read_declared(system, self._calls.names, workload.other_functions)
         self._is_thorough = self._has_seen_violation = False
-        self._pace, self._races, self._inventory, self._rest = Pace(), Races(), Inventory(), Rest((), ())
+        self._pace = Pace()
+        self._races = Races()
+        self._inventory = Inventory()
+        self._rest = Rest((), ())
         self._usual: set[MessagePoint] = set()
         """The requests that need no fault to come."""
         self._planned: list[Planned] = []
@@ -180,7 +185,9 @@ class MessageSteps(Steps):
             self._is_thorough = True
             self._begin_baseline()
             return []
-        self._rest, self._inventory, self._races = rest, inventory, Races(made, scenarios)
+        self._rest = rest
+        self._inventory = inventory
+        self._races = Races(made, scenarios)
         self._pace = Pace(made, scenarios, has_jobs=self._has_jobs)
         self._usual = _requests_of(call for call in made if call.purpose is not Purpose.FIRST)
         self.learned_from = self.learned_from[-len(runs) :]
@@ -239,7 +246,8 @@ class MessageSteps(Steps):
         return scripts
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        scripts, planned = self._scripts(experiments), []
+        scripts = self._scripts(experiments)
+        planned = []
         made = self._calls.trials([script for script, _ in scripts])
         for (script, experiment), trial in zip(scripts, made, strict=True):
             is_second_try = experiment is not None and bool(experiment.attempts or experiment.misses)
@@ -276,7 +284,8 @@ class MessageSteps(Steps):
         return batch[: max(1, sum(total <= BATCH_SECONDS for total in seconds))]
 
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
-        log, observed = read_trials(run), []
+        log = read_trials(run)
+        observed = []
         for place, ((script, experiment), record) in enumerate(
             zip(self._scripts(experiments), log.trials, strict=False)
         ):
@@ -327,10 +336,8 @@ class MessageSteps(Steps):
     def extent(self, experiments: Sequence[Experiment]) -> str:
         statuses = [entry.status for entry in self.messages(experiments)]
         passed = (script_of(experiment) for experiment in experiments if experiment.result is Result.OK)
-        kinds, calls = (
-            sum(map(statuses.count, OF_OPERATIONS)),
-            max((one.calls_on_a_key for one in passed), default=0),
-        )
+        kinds = sum(map(statuses.count, OF_OPERATIONS))
+        calls = max((one.calls_on_a_key for one in passed), default=0)
         sentence = (
             f"{statuses.count(Status.STRUCK):,} of {counted(kinds, 'kind')} of message were hit by a fault, "
             f"with at most {counted(calls, 'call')} on a key."

@@ -124,7 +124,8 @@ def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
     if scenario is None:
         scenarios.append(scenario := Scenario(call.way, [call], []))
     usual = own[0].steps if call.purpose is Purpose.FIRST else scenario.steps
-    known, keyed = {step.kind for step in usual}, {one.kind for one in call.messages if one.names_key}
+    known = {step.kind for step in usual}
+    keyed = {one.kind for one in call.messages if one.names_key}
     scenario.steps += [
         step
         for step in steps_of([call])
@@ -159,7 +160,8 @@ def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioS
 
 
 def _title(way: Script) -> str:
-    title, before = way.operation, []
+    title = way.operation
+    before = []
     for name, calls in groupby(way.before):
         count = len(list(calls))
         before += [name] * count if count <= MOST_CALLS_LISTED else [f"{count} times {name}"]

@@ -60,7 +60,9 @@ class Survey:
         *,
         is_thorough: bool = False,
     ) -> None:
-        self._calls, self._declared, self._is_thorough = calls, declared, is_thorough
+        self._calls = calls
+        self._declared = declared
+        self._is_thorough = is_thorough
         self._made = made
         self._on_fresh_keys: dict[str, list[BaselineCall]] = defaultdict(list)
         for call in made:
@@ -157,7 +159,8 @@ class Survey:
     def refusal_of(self, name: str) -> str:
         """Say why an operation seems to have been refused every time, or return ""."""
         calls = self._on_fresh_keys[name]
-        results, has_written = {call.record.result for call in calls}, any(call.writes for call in calls)
+        results = {call.record.result for call in calls}
+        has_written = any(call.writes for call in calls)
         if not calls or not self._calls.has_results or name in self._calls.known_reads:
             return ""
         if name in self._declared and has_written:  # such as a failed login that is counted
@@ -217,7 +220,8 @@ class Survey:
             or self._changes(other, name)
         ):
             return True
-        own, others = self._touches(name), self._touches(other)
+        own = self._touches(name)
+        others = self._touches(other)
         return not own or not others or ANYTHING in own | others or not own.isdisjoint(others)
 
     def _touches(self, name: str) -> set[str]:

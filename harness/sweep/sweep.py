@@ -67,11 +67,14 @@ class Sweep:
         self, space: RealSpace, steps: Steps, grid: Grid, file: Path, seed: int, *, fails_fast: bool = False
     ) -> None:
         self._tries_one_alone = fails_fast
-        self.steps, self.grid = steps, grid
+        self.steps = steps
+        self.grid = grid
         self.is_learning = True
         self.failed_baseline: str | None = None
         """The last run without faults that was not valid."""
-        self._space, self._file, self._seeds = space, file, count(seed)
+        self._space = space
+        self._file = file
+        self._seeds = count(seed)
         self._running: dict[int, list[Experiment]] = {}
         self._queued: deque[list[Experiment]] = deque()
         """Batches that have to run exactly as they are, to narrow down a shared run that failed."""
@@ -103,7 +106,8 @@ class Sweep:
         return self._case(self.steps.plan(experiments), experiments)
 
     def _case(self, plan: Plan, experiments: list[Experiment]) -> PlannedCase:
-        space, seed = self._space, next(self._seeds)
+        space = self._space
+        seed = next(self._seeds)
         self._running[seed] = experiments
         return PlannedCase(seed, space.workloads[0], space.fixed.nodes, {}, is_heavy=False, given=plan)
 
@@ -112,7 +116,8 @@ class Sweep:
 
     def _to_confirm(self) -> list[Experiment]:
         """Return a broken experiment whose finding no experiment has shown alone, or is about to."""
-        busy, experiments = self._busy(), self.grid.experiments
+        busy = self._busy()
+        experiments = self.grid.experiments
         confirmed = {
             found.finding
             for experiment in experiments
@@ -163,7 +168,8 @@ class Sweep:
 
     def keeps(self, case_run: CaseRun) -> bool:
         """Keep each run that is the evidence for the steps, or for a cell of the grid."""
-        experiments, verdict = self._running[case_run.case.seed], case_run.result.verdict
+        experiments = self._running[case_run.case.seed]
+        verdict = case_run.result.verdict
         if not experiments:
             return case_run.case.seed != self._load or verdict != "valid"
         return verdict == "invalid" or (len(experiments) <= 1 and verdict != "valid")
@@ -251,7 +257,9 @@ class Sweep:
         elif seen.is_tentative and not experiment.attempts:
             experiment.attempts += 1
         elif _note_worker(experiment, seen):
-            experiment.result, experiment.why, experiment.run = Result.OK, "", None
+            experiment.result = Result.OK
+            experiment.why = ""
+            experiment.run = None
             experiment.rival_failed, experiment.struck_reply = seen.rival_failed, seen.struck_reply
             self._follow_up(seen.follow_ups)
 
@@ -259,10 +267,8 @@ class Sweep:
         """Let an experiment that has missed its step be tried again, or give it up."""
         experiment.misses += 1
         if experiment.misses >= (MAX_MISSES if seen.has_struck else ATTEMPTS):
-            experiment.result, experiment.run = (
-                Result.NOT_REACHED,
-                str(case_run.run) if case_run.run else None,
-            )
+            experiment.result = Result.NOT_REACHED
+            experiment.run = str(case_run.run) if case_run.run else None
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
         """Add the steps of a recovery to the grid, unless another fault has led to the same ones."""
@@ -310,9 +316,11 @@ class Sweep:
                 experiment.why = (
                     f"{experiment.found[0].kind} showed after it on a shared cluster, but not alone"
                 )
-                experiment.result, experiment.found = Result.NOT_JUDGED, []
+                experiment.result = Result.NOT_JUDGED
+                experiment.found = []
             elif experiment.attempts >= ATTEMPTS:
-                experiment.result, experiment.why = result, why
+                experiment.result = result
+                experiment.why = why
                 if case_run.run is not None:
                     experiment.run = str(case_run.run)
 
@@ -341,8 +349,11 @@ def _note_worker(experiment: Experiment, seen: Observed) -> bool:
 
 
 def _break(experiment: Experiment, found: list[Found], seen: Observed, *, was_alone: bool) -> None:
-    experiment.result, experiment.found, experiment.run = Result.BROKEN, found, found[0].run
-    experiment.was_alone, experiment.struck_reply = was_alone, seen.struck_reply
+    experiment.result = Result.BROKEN
+    experiment.found = found
+    experiment.run = found[0].run
+    experiment.was_alone = was_alone
+    experiment.struck_reply = seen.struck_reply
 
 
 def _suspect(begun: Mapping[Experiment, Observed], verdict: Mapping[str, Any]) -> Experiment | None:

@@ -51,8 +51,11 @@ if TYPE_CHECKING:
 
 def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict[str, Any]:
     """Return the verdict, with the grid as a list of rows."""
-    experiments, steps, name = sweep.grid.experiments, sweep.steps, space.system.name
-    violations, rows = _violations(sweep.grid), _rows(experiments)
+    experiments = sweep.grid.experiments
+    steps = sweep.steps
+    name = space.system.name
+    violations = _violations(sweep.grid)
+    rows = _rows(experiments)
     counts = Counter(map(_shown_result, experiments))
     violated = (
         f"{counts[Result.BROKEN]:,} of {counted(len(experiments), 'trial')} at "
@@ -71,7 +74,8 @@ def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict
         leading=(Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in sweep_doubts),
         unit="trial",
     )
-    used, messages = {experiment.fault for experiment in experiments}, _messages(sweep)
+    used = {experiment.fault for experiment in experiments}
+    messages = _messages(sweep)
     remarks = [
         *steps.caveats(experiments),
         *(doubt for doubt in sweep_doubts if doubt != summary.reason),

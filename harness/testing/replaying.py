@@ -61,7 +61,8 @@ def replay(
         UsageError: the file can't be read, or does not fit the code any more.
     """
     __tracebackhide__ = True
-    path, seconds = Path(path), None if seconds is None else as_seconds(seconds, "`seconds`")
+    path = Path(path)
+    seconds = None if seconds is None else as_seconds(seconds, "`seconds`")
     replayed, code = read_with_code(path)
     which = [code.sentence] if code.sentence and tested is None else []
     lent = {}

@@ -170,7 +170,8 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
     if search.interrupted:
         raise KeyboardInterrupt
     if search.findings:
-        seed, kind = search.findings[0].seed, search.findings[0].kinds[-1]
+        seed = search.findings[0].seed
+        kind = search.findings[0].kinds[-1]
         case = search.case(seed)
         if shrink_seconds > 0:
             case = shrink(case, kind, seconds=shrink_seconds, clock=process_time).case
@@ -194,7 +195,9 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
     name = re.sub(r"[^\w-]+", "-", f"{case.system.rpartition(':')[2]}-{kind}-{seed}")
     path = directory / f"{name}.json"
     replayed, narrative = write_failure(case, path)
-    kinds, diagram, story = replayed.expect.kinds, path.with_suffix(".svg"), read_story(path)
+    kinds = replayed.expect.kinds
+    diagram = path.with_suffix(".svg")
+    story = read_story(path)
     assert story is not None
     text = (
         f"{', '.join(kinds)} with seed {seed}\n\n{story.brief}\n\n"

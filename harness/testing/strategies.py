@@ -205,7 +205,8 @@ def _script(
     draw: st.DrawFn, spec: RunSpec, operations: st.SearchStrategy[Mapping[str, Any]], most: int, space: Space
 ) -> tuple[ScriptedOperation, ...]:
     functions = space.workloads[spec.workload].functions
-    times, threads = st.integers(0, int(spec.plan.duration * 1000)), st.integers(0, spec.concurrency - 1)
+    times = st.integers(0, int(spec.plan.duration * 1000))
+    threads = st.integers(0, spec.concurrency - 1)
     # One draw for each operation, so that the shrinker can delete it as a whole.
     slot = ANOTHER.flatmap(lambda more: st.tuples(operations, times, threads) if more else st.none())
     script: list[ScriptedOperation] = []

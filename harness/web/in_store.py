@@ -45,7 +45,8 @@ def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
     Raises:
         UsageError: the campaign's page can't be written.
     """
-    site, own = Site(store, static=True, layout="base.html"), f"/campaign/{quote(summary['campaign'])}"
+    site = Site(store, static=True, layout="base.html")
+    own = f"/campaign/{quote(summary['campaign'])}"
     addresses = [own]
     for each in summary["findings"]:
         addresses += [f"/finding/{quote(each['id'])}", f"/download/{quote(each['id'])}.zip"]

@@ -73,7 +73,8 @@ class Server(ThreadingHTTPServer):
 class _Handler(BaseHTTPRequestHandler):
     server: Server
     timeout = IDLE_TIMEOUT_SECONDS
-    server_version, sys_version = "splitbrain", ""
+    server_version = "splitbrain"
+    sys_version = ""
 
     def do_GET(self) -> None:
         if self.server.local_only and not _is_loopback(_host(self.headers.get("Host", ""))):

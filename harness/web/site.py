@@ -263,7 +263,8 @@ class Site:
         return directory
 
     def _run(self, index: Index, path: str) -> str:
-        page, found = report_page(self._directory(index, path)), self._found(index)
+        page = report_page(self._directory(index, path))
+        found = self._found(index)
         links = [("overview", "/")] if self._layout == "site.html" else []
         names = {row["finding"] for row in index.ask("SELECT finding FROM found WHERE path = ?", [path])}
         links += [(f"finding {each.id}", f"/finding/{quote(each.id)}") for each in found if each.id in names]

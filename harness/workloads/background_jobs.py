@@ -155,7 +155,8 @@ class _Drain(Operations):
 
     def _with_news(self, now: int) -> "_Drain":
         """Return the drain with its deadline moved for what the workers have done meanwhile."""
-        ledger, drain = self.ledger, self
+        ledger = self.ledger
+        drain = self
         if drain.awaited is None:  # the drain begins
             ledger.ends_in_drain.clear()
         if not drain.is_closing and not ledger.awaited():

@@ -92,7 +92,8 @@ class _UntilConverged(Wrapper):
             return updated
         if not event.invocation.f.endswith("read"):
             return replace(updated, added=self.added | {repr(event.invocation.value)})
-        began, elements = event.invocation.time, event.value if isinstance(event.value, list) else ()
+        began = event.invocation.time
+        elements = event.value if isinstance(event.value, list) else ()
         return replace(
             updated,
             results=self.results | {frozenset(map(repr, elements))},

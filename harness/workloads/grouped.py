@@ -84,7 +84,8 @@ class LiveGroups(Operations):
 
     def next(self, context: Context) -> Answer:
         random = Random(self.seed + self.number)
-        live, numbered = self.live, self.numbered
+        live = self.live
+        numbered = self.numbered
         if random.random() < REVISIT:
             key = f"g{random.randrange(numbered)}"
         else:
@@ -92,7 +93,8 @@ class LiveGroups(Operations):
             group = live[place]
             if group.left <= 0:
                 group, numbered = _Group(f"g{numbered}", _life(random, self.lifetime)), numbered + 1
-            key, live = group.name, (*live[:place], group._replace(left=group.left - 1), *live[place + 1 :])
+            key = group.name
+            live = (*live[:place], group._replace(left=group.left - 1), *live[place + 1 :])
         f, value = _drawn(self.make, random, self.number, context.wanted)
         following = replace(self, live=live, numbered=numbered, number=self.number + 1)
         return context.invocation(f, key, value), following

@@ -37,7 +37,8 @@ class Jobs(Workload):
 
     def _other_input(self, op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
         """Give a job one line, many, or the same ones twice. A system may also take none, or Unicode."""
-        lines, takes = op.value, self.run_mix.takes
+        lines = op.value
+        takes = self.run_mix.takes
         many = [LINES[op.f](random) for _ in range(long_tail(random, 2 * len(lines), 8 * len(lines)))]
         inputs = [lines[:1], many, lines * 2]
         if "empty" in takes:

@@ -105,9 +105,11 @@ class KeyedOperations(Operations):
         if context.wanted is not None:
             kind = next((other for other in self.vocabulary.kinds if other.f == context.wanted), kind)
         if key.known is None and kind.f in self.vocabulary.needs_value:
-            f, value = self.vocabulary.read, None
+            f = self.vocabulary.read
+            value = None
         else:
-            f, value = kind.f, kind.argument(key.known, self.vocabulary.fresh(self.issued))
+            f = kind.f
+            value = kind.argument(key.known, self.vocabulary.fresh(self.issued))
         numbered = self.numbered
         if key.used + 1 < self.operations_per_key:
             successor = LiveKey(key.name, key.used + 1, key.known)
@@ -150,7 +152,8 @@ class KeyedOperations(Operations):
 @lru_cache
 def _leaning(bounds: tuple[int, ...], factor: float) -> tuple[int, ...]:
     """Return the sums of the weights, with that of the first kind multiplied. That kind is the read."""
-    reads, others = bounds[0] * factor, [later - earlier for earlier, later in pairwise(bounds)]
+    reads = bounds[0] * factor
+    others = [later - earlier for earlier, later in pairwise(bounds)]
     least = LEAST_SHARE * (reads + sum(others)) if 1 < factor < QUIET_FACTOR else 0
     return tuple(
         accumulate(round(100 * weight) for weight in (reads, *(max(each, least) for each in others)))

@@ -78,7 +78,10 @@ class _Schedule(Operations):
         task = min(self.tasks, key=lambda each: each.due)
         if context.time < task.due:
             return Pending(task.due), self
-        key, value, grants, stream = task.key, task.lease, self.grants, advance(self.stream)
+        key = task.key
+        value = task.lease
+        grants = self.grants
+        stream = advance(self.stream)
         following = []
         if task.f == "grant":
             ttl = self.ttl * self.factors[grants % len(self.factors)]

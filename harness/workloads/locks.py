@@ -57,7 +57,8 @@ class _Client(Operations):
         return context.invocation(f, key), self
 
     def after(self, done: Completion) -> Generator:
-        f, ok = done.invocation.f, done.type == "ok"
+        f = done.invocation.f
+        ok = done.type == "ok"
         ahead: tuple[str, ...]
         if done.type == "info":
             ahead = ()  # the client has a new connection now, and the lock belonged to the old one

@@ -55,10 +55,14 @@ class _LoneWrites(Wrapper):
     """The processes that have replaced one that timed out, and have sent nothing yet."""
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
-        vocabulary, keys, timed_out = self.vocabulary, self.keys, self.timed_out
-        chance, is_read = fraction(self.seed, self.issued), invocation.f == vocabulary.read
+        vocabulary = self.vocabulary
+        keys = self.keys
+        timed_out = self.timed_out
+        chance = fraction(self.seed, self.issued)
+        is_read = invocation.f == vocabulary.read
         if invocation.process in timed_out:
-            share, timed_out = SHARE_AFTER_TIMEOUT, timed_out - {invocation.process}
+            share = SHARE_AFTER_TIMEOUT
+            timed_out = timed_out - {invocation.process}
         elif keys.has_hanging_write(invocation.time):
             share = SHARE_WHILE_ONE_HANGS
         else:
@@ -77,7 +81,8 @@ class _LoneWrites(Wrapper):
         updated = self.around(self.inner.update(context, event))
         if not isinstance(event, Completion):
             return updated
-        invocation, keys = event.invocation, self.keys
+        invocation = event.invocation
+        keys = self.keys
         if event.type == "info":
             successor = invocation.process + len(context.processes)
             updated = replace(updated, timed_out=self.timed_out | {successor})

@@ -39,7 +39,8 @@ class Predicates(Workload):
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, groups=1, rows=2, lifetime=1)
-        rows, mix = list(range(options["rows"])), self.run_mix
+        rows = list(range(options["rows"]))
+        mix = self.run_mix
 
         def transaction(random: Random, number: int) -> tuple[str, Any]:
             steps = [_read(random, rows)]
@@ -77,7 +78,8 @@ class _Returning(Wrapper):
     """The groups in which a transaction that names it may still commit."""
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
-        key, following = invocation.key, replace(self, inner=inner, number=self.number + 1)
+        key = invocation.key
+        following = replace(self, inner=inner, number=self.number + 1)
         if key in self.busy or fraction(self.seed, self.number) >= RETURNING_SHARE:
             return invocation, following
         # The other values of the first band count up from 0, and no other delete selects that band.
@@ -90,7 +92,8 @@ class _Returning(Wrapper):
         own = replace(self, inner=self.inner.update(context, event))
         if not isinstance(event, Completion) or event.type == "info":
             return own
-        key, last = event.invocation.key, event.invocation.value[-1]
+        key = event.invocation.key
+        last = event.invocation.value[-1]
         if last != self._delete and last[:2] != ["w", self.row]:
             return own
         present = self.present

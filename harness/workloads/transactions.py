@@ -43,7 +43,8 @@ def draw_steps(
     write: str, cells: Sequence[str], random: Random, *, longest: int, number: int, reads: float
 ) -> list[Any]:
     """Draw the steps of a transaction, of which the share `reads` are reads. No value is written twice."""
-    length, first = draw_length(random, longest), number * longest % (FIRST_PROBE - longest)
+    length = draw_length(random, longest)
+    first = number * longest % (FIRST_PROBE - longest)
     is_spread = length > USUAL_STEPS and random.random() < 0.5
     chosen = [random.choice(cells) if is_spread else cells[skewed(random, len(cells))] for _ in range(length)]
     return [
@@ -120,7 +121,8 @@ class OnCells(Workload):
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         least = {"groups": 1, self.cells: self.least_cells, "longest": 1, "lifetime": 1}
         at_least(options, **{name: bound for name, bound in least.items() if name in options})
-        cells, mix = self._names(options), self.run_mix
+        cells = self._names(options)
+        mix = self.run_mix
         leaning = Leaning(random.getrandbits(64)) if mix.is_wide else None
 
         def transaction(random: Random, number: int) -> tuple[str, Any]:
@@ -147,7 +149,8 @@ class ListAppends(OnCells):
     options = {"groups": 4, "lists": 4, "longest": 3, "lifetime": 40}
     wide_options = {"lists": CELLS, "longest": LONGEST, "lifetime": LIFETIME}
     cannot_show = "phantoms; bugs that need an element twice, which would hide the order of appends"
-    cells, write = "lists", "append"
+    cells = "lists"
+    write = "append"
 
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
         chosen = random.sample(cells, random.randint(1, min(options["longest"], len(cells))))

@@ -72,7 +72,9 @@ class _Unusual(Wrapper):
     """The changes of the next operations."""
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
-        rules, stream, burst = self.rules, advance(self.stream), self.burst
+        rules = self.rules
+        stream = advance(self.stream)
+        burst = self.burst
         bits = draw(stream)
         if burst or bits & 0xFFFF < rules.share:
             random = Random(bits)

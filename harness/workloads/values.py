@@ -63,7 +63,8 @@ def unusual_value(usual: Any, takes: Collection[str], random: Random) -> Any:
         choices += [2**31 + usual, 2**53 + 1 + 2 * usual, 2**63 - 1 - usual] * ("int64" in takes)
         choices += [-1 - usual, *[usual - 2**63] * ("int64" in takes)] * ("negative" in takes)
     elif isinstance(usual, str):
-        odd, mark = random.choice(UNICODE), random.choice(PUNCTUATION)
+        odd = random.choice(UNICODE)
+        mark = random.choice(PUNCTUATION)
         choices += [""] * ("empty" in takes)
         choices += [f"{odd}{usual}{odd}"] * ("unicode" in takes)
         choices += [f"{mark}{usual}{mark}"] * ("punctuation" in takes)

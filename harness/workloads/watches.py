@@ -46,7 +46,8 @@ class WatchWorkload(Workload):
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return the endless stream of writes, watches and polls."""
         at_least(options, watchers=1)
-        usual, takes = _Traffic(options["watchers"], new_stream(random)), self.run_mix.takes
+        usual = _Traffic(options["watchers"], new_stream(random))
+        takes = self.run_mix.takes
         if not self.run_mix.is_wide:
             return usual
         again = [sent_again("put")] if "repeated" in takes else []
@@ -79,7 +80,9 @@ class _Watcher:
         return ("poll", None) if self.is_open else ("watch", self.start)
 
     def after(self, done: Completion) -> _Watcher:
-        f, result, due = done.invocation.f, done.value, done.time + POLL_INTERVAL_NS
+        f = done.invocation.f
+        result = done.value
+        due = done.time + POLL_INTERVAL_NS
         if done.type == "info" or (done.type == "fail" and f in ("watch", "poll")):
             return _Watcher(self.start, due=due)
         if f == "watch":
@@ -112,7 +115,8 @@ class _Traffic(Generator):
         dues = [(self.watchers[thread].due, thread) for thread in free if thread < len(self.watchers)]
         if dues and min(dues)[0] <= context.time:
             thread = min(dues)[1]
-            watcher, stream = self.watchers[thread], advance(self.stream)
+            watcher = self.watchers[thread]
+            stream = advance(self.stream)
             if thread >= long and watcher.polls >= POLLS_OF_SHORT_WATCH:
                 watcher = _Watcher(self._some_start(watcher, draw(stream)))
             f, start = watcher.request()
@@ -137,7 +141,9 @@ class _Traffic(Generator):
     def update(self, context: Context, event: Event) -> Generator:
         if not isinstance(event, Completion):
             return self
-        thread, watchers, recent = context.thread_of(event.process), self.watchers, self.recent
+        thread = context.thread_of(event.process)
+        watchers = self.watchers
+        recent = self.recent
         if thread < len(watchers):
             watchers = (*watchers[:thread], watchers[thread].after(event), *watchers[thread + 1 :])
         if event.type == "ok" and event.invocation.f in WRITES_OF_A_KEY and isinstance(event.value, int):

@@ -47,10 +47,14 @@ class Ends:
     """The times of the rows of one log. Raises `HistoryError` for a time that can't be read."""
 
     def __init__(self, table: Table, reading: Reading, rows: Sequence[Row], outcomes: Outcomes) -> None:
-        self._table, self._reading, self._rows, self._outcomes = table, reading, rows, outcomes
+        self._table = table
+        self._reading = reading
+        self._rows = rows
+        self._outcomes = outcomes
         self._starts, self._ends = starts_and_ends(table, reading)
         for row in rows:
-            start, end = self._starts[row.number], self._ends[row.number]
+            start = self._starts[row.number]
+            end = self._ends[row.number]
             for role, stamp in (("start", start), ("end", end)):
                 if isinstance(stamp, ValueError) or (role == "start" and stamp == inf):
                     stated = self._told(row, role)
@@ -59,7 +63,8 @@ class Ends:
             if start is None:
                 raise self._error(row, f"the start is empty or not a number, {EXPECTED}")
         starts = [self._starts[row.number] for row in rows] or [0]
-        self._last_start, self._span = max(starts), max(starts) - min(starts)
+        self._last_start = max(starts)
+        self._span = max(starts) - min(starts)
         self._unended: list[Row] = []
 
     def in_order(self, ratio: float) -> Iterator[Timed]:
@@ -80,7 +85,9 @@ class Ends:
             next_starts.append(following.get(client, inf))
             following[client] = keys[place][0]
         for place, next_start in zip(order, reversed(next_starts), strict=True):
-            row, start, end = self._rows[place], keys[place][0], ends[place]
+            row = self._rows[place]
+            start = keys[place][0]
+            end = ends[place]
             if end is None:
                 yield Timed(row, start, None, self._without_end(row))
             elif _in_unit(end, ratio) < start:
@@ -92,7 +99,8 @@ class Ends:
 
     def remarks(self) -> Iterator[str]:
         if self._unended:
-            count, line = len(self._unended), min(row.line for row in self._unended)
+            count = len(self._unended)
+            line = min(row.line for row in self._unended)
             which = (
                 f"1 operation (line {line})" if count == 1 else f"{count:,} operations (first in line {line})"
             )
@@ -122,7 +130,8 @@ class Ends:
     def _without_end(self, row: Row) -> str | None:
         """Return the doubt about an operation without an end. What it observed is never dropped."""
         meaning, _, word = self._outcomes.decisive(row.number, row.function)
-        end, found = self._ends[row.number], row.fields.get("result") if row.is_read else None
+        end = self._ends[row.number]
+        found = row.fields.get("result") if row.is_read else None
         if meaning not in ("ok", "absent", "mismatch"):
             return ""
         if end is None:

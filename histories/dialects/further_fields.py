@@ -45,13 +45,15 @@ def may_mean_something(history: History) -> bool:
 def _has_flag_of_cas(history: History) -> bool:
     """Return whether a further field that no other function has is true for one cas and false for another."""
     is_cas = [kind_of(function) == "cas" for function in history.functions]
-    of_cas, of_others = set[tuple[str, bool]](), set[str]()
-    for index, fields in history.unread.items() if any(is_cas) else ():
-        for field, value in fields.items():
-            if is_cas[history.f[index]]:
-                of_cas.update(_flags(field.name, value))
-            else:
-                of_others.update(path for path, _ in _flags(field.name, value))
+    of_cas = set[tuple[str, bool]]()
+    of_others = set[str]()
+    if any(is_cas):
+        for index, fields in history.unread.items():
+            for field, value in fields.items():
+                if is_cas[history.f[index]]:
+                    of_cas.update(_flags(field.name, value))
+                else:
+                    of_others.update(path for path, _ in _flags(field.name, value))
     return any((path, not flag) in of_cas and path not in of_others for path, flag in of_cas)
 
 

@@ -58,7 +58,8 @@ class Guess:
 
     def __init__(self, table: Table, names: Names, known_functions: Collection[str]) -> None:
         """Raise `HistoryError` if the user has named a field that the log doesn't have."""
-        self.table, self.names = table, names
+        self.table = table
+        self.names = names
         self.known_functions = known_functions
         """Those of the built-in models; none if the model is the user's own."""
         self.reading = deepcopy(names.reading) if names.reading else Reading()
@@ -185,8 +186,9 @@ class Guess:
             named = self.stated.union(*self.mapped.values(), self.stated_reading.outcomes)
             further = set(filter(is_note, self.table.paths)) - named
             self.notes = {path for path in further if not self.is_renamed(path)}
-            for path in self.notes if "time" in self.table.paths else ():
-                self.reading.roles.pop(path, None)  # the frame took it for another time stamp
+            if "time" in self.table.paths:
+                for path in self.notes:
+                    self.reading.roles.pop(path, None)  # the frame took it for another time stamp
 
     def _has_values_elsewhere(self) -> bool:
         """Return whether `value` lacks what writes wrote, what a cas expected or what reads returned."""
@@ -287,7 +289,8 @@ class Guess:
 
     def functions_with(self, path: str, word: str | None = None) -> list[str]:
         """Return the functions whose records have a field, or have a word in it."""
-        column, words = self.table.column(path), self.table.words(path) if word is not None else []
+        column = self.table.column(path)
+        words = self.table.words(path) if word is not None else []
         return [
             function
             for function, calls in self.calls.items()
@@ -311,11 +314,10 @@ class Guess:
         if word in ("true", "false"):  # the log may spell it as Python or a spreadsheet does
             words = dict.fromkeys([word, word.title(), word.upper(), *words])
         spellings = [f"{name}:{each}" for each in words for name in (path, vocabulary.last_name(path))]
-        for spelling in (
-            (*(f"{function}:{each}" for each in spellings), *spellings, *words) if self.names.words else ()
-        ):
-            if (meaning := self.names.words.get(spelling)) in MEANINGS:
-                return meaning
+        if self.names.words:
+            for spelling in (*(f"{function}:{each}" for each in spellings), *spellings, *words):
+                if (meaning := self.names.words.get(spelling)) in MEANINGS:
+                    return meaning
         is_null = self.names.null in (word, word.partition(":")[0]) and self.names.null != "null"
         # Under --null '' or --null 0, a flag or an error that is not set still says nothing.
         is_unset = word in ("", "0", "false") or (

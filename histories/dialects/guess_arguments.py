@@ -185,7 +185,8 @@ def match_writes_with_reads(guess: Guess) -> None:
             for path in likeliest:
                 _note_rivals(guess, "value", calls, path, may_be_arguments(guess, function))
             guess.assign(likeliest or only_null, "argument", function)
-    reads, writes = guess.of_kind("read"), guess.of_kind("write")
+    reads = guess.of_kind("read")
+    writes = guess.of_kind("write")
     for function, calls in guess.calls.items():
         if vocabulary.kind_of(function) == "cas" and not has_role(guess, "argument", function):
             given = [path for path in may_be_arguments(guess, function) if tokens(guess.asked(path, calls))]

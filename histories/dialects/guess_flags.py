@@ -61,7 +61,8 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
 
 def _stated_flag(guess: Guess, path: str, kind: str, function: str) -> dict[str, str]:
     """Return what the words of a flag that `--map` names mean, and ask about the unclear ones."""
-    own, calls = vocabulary.kind_of(function), guess.calls[function]
+    own = vocabulary.kind_of(function)
+    calls = guess.calls[function]
     if (kind == "found" and own != "read") or (kind == "applied" and own == "read"):
         return {}
     words = guess.words_of(path, calls).keys()
@@ -111,7 +112,8 @@ def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Seque
 
 def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[str, str]:
     """Return what `false` means for a function in a flag such as `ok`, which Go also uses for "found"."""
-    kind, calls = vocabulary.kind_of(function), guess.calls[function]
+    kind = vocabulary.kind_of(function)
+    calls = guess.calls[function]
     own_words = guess.words_of(path, calls).keys()
     if not own_words & set(no) or (own_words == {""} and kind != "cas"):  # only other functions have the flag
         return {}
@@ -151,7 +153,8 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
 
 def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[GuessedCall]:
     """Return the ended calls whose flag is false, although no other field reports a failure."""
-    words, reading = guess.table.words(path), guess.reading
+    words = guess.table.words(path)
+    reading = guess.reading
     return {
         call
         for calls in guess.calls.values()
@@ -169,7 +172,8 @@ def read_count(guess: Guess, path: str) -> None:
     if not set(guess.table.words(path)) <= {"", *NO, *YES} or not guess.known_functions:
         return
     for function, calls in guess.calls.items():
-        words, kind = guess.words_of(path, calls), vocabulary.kind_of(function)
+        words = guess.words_of(path, calls)
+        kind = vocabulary.kind_of(function)
         zero = [word for word in NO if word in words]
         is_found = kind == "read" and words.keys() & set(YES) and _returns_nothing(guess, path, zero, calls)
         if zero and (kind == "cas" or is_found):

@@ -223,16 +223,17 @@ def _name_what_is_missing(guess: Guess) -> None:
     }
     if "process" in guess.table.paths and "value" in guess.table.paths and guess.has_events:
         missing.pop("f", None)  # Elle's transactions have none
-    for path in reading.fields("event") if not missing else ():
-        words = [word for word in dict.fromkeys(guess.table.words(path)) if word]
-        unknown = [
-            word for word in words if not _meaning(guess, path, word) and not reading.meaning(path, word)
-        ]
-        if unknown and all(reading.meaning(path, word) != "invoke" for word in words):
-            example = shlex.quote(f"{unknown[0]}=invoke")
-            guess.problems.append(
-                (0, f"no {path} is known to begin an operation: say which does, as in --rename {example}")
-            )
+    if not missing:
+        for path in reading.fields("event"):
+            words = [word for word in dict.fromkeys(guess.table.words(path)) if word]
+            unknown = [
+                word for word in words if not _meaning(guess, path, word) and not reading.meaning(path, word)
+            ]
+            if unknown and all(reading.meaning(path, word) != "invoke" for word in words):
+                example = shlex.quote(f"{unknown[0]}=invoke")
+                guess.problems.append(
+                    (0, f"no {path} is known to begin an operation: say which does, as in --rename {example}")
+                )
     if missing:
         wanted = " or ".join(f"{words} ({missing_role})" for missing_role, words in missing.items())
         option = ",".join(f"{missing_role}=FIELD" for missing_role in missing)

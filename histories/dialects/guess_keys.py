@@ -31,25 +31,29 @@ def guess_key(guess: Guess) -> None:
     """Add the fields that are named like a part of the key, and ask about others."""
     if "key" in guess.mapped:  # the option names the whole key, but a file may leave a part of it open
         return
-    reads, writes = guess.of_kind("read"), guess.of_kind(*WRITES)
+    reads = guess.of_kind("read")
+    writes = guess.of_kind(*WRITES)
     free = [path for path in guess.free(LIKE_KEY) if not guess.reading.roles.get(path)]
-    for path in guess.of_requests(free) if reads and writes else ():
-        if _may_be_key_despite_its_name(guess, path, reads):
-            guess.questions.append(_whether_it_is_a_key(guess, path, ()))
-        if not _may_be_key(guess, path, reads, writes):
-            continue
-        keys = guess.reading.fields("key")
-        agrees = _agreement(guess, path, reads)
-        if _is_named_like_key(guess, path):
-            guess.assign([path], "key")
-            guess.remarks += (
-                [] if KEY.fits(path) else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
-            )
-            if not all(agrees) and not KEY.fits(path):
-                guess.questions.append(_whether_it_is_no_key(guess, path, keys))
-        elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
-            is_likely = sum(agrees) >= MIN_AGREEMENT * len(agrees) or agrees.count(False) <= 1
-            guess.questions.append(_whether_it_is_a_key(guess, path, keys, is_unlikely=not is_likely))
+    if reads and writes:
+        for path in guess.of_requests(free):
+            if _may_be_key_despite_its_name(guess, path, reads):
+                guess.questions.append(_whether_it_is_a_key(guess, path, ()))
+            if not _may_be_key(guess, path, reads, writes):
+                continue
+            keys = guess.reading.fields("key")
+            agrees = _agreement(guess, path, reads)
+            if _is_named_like_key(guess, path):
+                guess.assign([path], "key")
+                guess.remarks += (
+                    []
+                    if KEY.fits(path)
+                    else [f"the field {path} was read as {'part of ' * bool(keys)}the key"]
+                )
+                if not all(agrees) and not KEY.fits(path):
+                    guess.questions.append(_whether_it_is_no_key(guess, path, keys))
+            elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
+                is_likely = sum(agrees) >= MIN_AGREEMENT * len(agrees) or agrees.count(False) <= 1
+                guess.questions.append(_whether_it_is_a_key(guess, path, keys, is_unlikely=not is_likely))
 
 
 def _is_named_like_key(guess: Guess, path: str) -> bool:
@@ -67,10 +71,12 @@ def _is_named_like_key(guess: Guess, path: str) -> bool:
 
 def _numbers_operations(guess: Guess, path: str) -> bool:
     """Return whether each client's operations have rising numbers in a field."""
-    clients, column = guess.table.first_of(guess.reading.fields("client")), guess.table.column(path)
+    clients = guess.table.first_of(guess.reading.fields("client"))
+    column = guess.table.column(path)
     latest: dict[str, int] = {}
     for call in sorted(chain.from_iterable(guess.calls.values()), key=lambda call: call.start):
-        client, number = str(clients[call.request]), column[call.request]
+        client = str(clients[call.request])
+        number = column[call.request]
         if type(number) is not int or number <= latest.get(client, -1):
             return False
         latest[client] = number
@@ -79,7 +85,8 @@ def _numbers_operations(guess: Guess, path: str) -> bool:
 
 def _changes_with_every_write(guess: Guess, path: str, writes: Sequence[GuessedCall]) -> bool:
     """Return whether a field would give each write a key of its own, so that no read could be stale."""
-    keys, values = guess.reading.fields("key"), guess.asked(path, writes)
+    keys = guess.reading.fields("key")
+    values = guess.asked(path, writes)
     if not keys and len(writes) <= 2 and all(type(each) is str for each in values):
         return False  # the least example of a log with two keys
     columns = [guess.table.words(each) for each in (*keys, path)]
@@ -117,7 +124,8 @@ def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Que
 def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: Sequence[GuessedCall]) -> bool:
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
-    read, written = guess.asked(path, reads), guess.asked(path, writes)
+    read = guess.asked(path, reads)
+    written = guess.asked(path, writes)
     is_version = not VERSIONS.isdisjoint(vocabulary.parts(path)) or vocabulary.REVISION.exactly(path)
     if is_version or not all(type(each) in (str, int) for each in (*read, *written)):
         return False
@@ -136,7 +144,8 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: S
 
 def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> list[bool]:
     """Return whether each read value was written with the same value of a field."""
-    reading, column = guess.reading, guess.table.column(path)
+    reading = guess.reading
+    column = guess.table.column(path)
     keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
     places: dict[Any, set[Any]] = defaultdict(set)
     for call in guess.of_kind(*WRITES):

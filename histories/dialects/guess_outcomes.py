@@ -254,7 +254,8 @@ def _read_results(guess: Guess) -> list[str]:
     }
     written = None
     for path in sorted(paths):
-        has_outcomes, failed_reads = False, []
+        has_outcomes = False
+        failed_reads = []
         for function, calls in guess.calls.items():
             if guess.reading.role(path, function) not in ANSWERS:
                 continue
@@ -276,12 +277,18 @@ def _read_results(guess: Guess) -> list[str]:
             for word, meaning in known.items():
                 guess.mean(path, word, meaning or "error", function)
         of_outcomes += [path] * has_outcomes
-        for function, word in () if has_outcomes else failed_reads:
-            if not guess.stated_meaning(path, word, function) and not vocabulary.TIMEOUT.search(word):
-                spelling = f"{function}:{guess.table.short_name(path)}:{word}"
-                alternative = Alternative(f"{word!r} is a value", Choice(words=((spelling, "ok"),)))
-                guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
+        if not has_outcomes:
+            _ask_of_failed_reads(guess, path, failed_reads)
     return of_outcomes
+
+
+def _ask_of_failed_reads(guess: Guess, path: str, failed_reads: Sequence[tuple[str, str]]) -> None:
+    """Ask whether each word that a read returned in place of a value is a value after all."""
+    for function, word in failed_reads:
+        if not guess.stated_meaning(path, word, function) and not vocabulary.TIMEOUT.search(word):
+            spelling = f"{function}:{guess.table.short_name(path)}:{word}"
+            alternative = Alternative(f"{word!r} is a value", Choice(words=((spelling, "ok"),)))
+            guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
 
 
 def _read_for_other_functions(guess: Guess, path: str) -> None:
@@ -301,33 +308,41 @@ def _read_for_other_functions(guess: Guess, path: str) -> None:
 def _read_flags_of_comparisons(guess: Guess) -> None:
     """Find the cas whose result says whether it matched: a flag in any spelling that is no written value."""
     for function, calls in guess.calls.items():
-        for path in guess.reading.fields("result", function) if vocabulary.kind_of(function) == "cas" else ():
-            words = guess.words_of(path, calls).keys() - {""}
-            errors = sorted(words - {*NO, *YES})
-            if errors and (len(errors) == len(words) or not all(word[0].isalpha() for word in errors)):
-                continue
-            spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
-            if not spelled or spelled.isdisjoint(written_values(guess)):
-                for word in sorted(words.difference(errors)):
-                    guess.mean(path, word, "mismatch" if word in NO else "ok", function)
-                unfamiliar = [word for word in errors if guess.reading.meaning(path, word, function) is None]
-                for word in unfamiliar:
-                    guess.mean(path, word, "error", function)
-                _ask_of_results(guess, path, function, unfamiliar)
+        if vocabulary.kind_of(function) == "cas":
+            for path in guess.reading.fields("result", function):
+                words = guess.words_of(path, calls).keys() - {""}
+                errors = sorted(words - {*NO, *YES})
+                if errors and (len(errors) == len(words) or not all(word[0].isalpha() for word in errors)):
+                    continue
+                spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
+                if not spelled or spelled.isdisjoint(written_values(guess)):
+                    for word in sorted(words.difference(errors)):
+                        guess.mean(path, word, "mismatch" if word in NO else "ok", function)
+                    unfamiliar = [
+                        word for word in errors if guess.reading.meaning(path, word, function) is None
+                    ]
+                    for word in unfamiliar:
+                        guess.mean(path, word, "error", function)
+                    _ask_of_results(guess, path, function, unfamiliar)
 
 
 def _read_errors_among_values(guess: Guess) -> None:
     """Take a read's result for an error if other functions fail with that word in the same field."""
     for function, calls in guess.calls.items():
-        for path in (
-            guess.reading.fields("result", function) if vocabulary.kind_of(function) == "read" else ()
-        ):
-            for word, meanings in guess.reading.outcomes.get(path, {}).items():
-                is_error = (
-                    word[:1].isalpha() and word not in NO and set(meanings.values()) <= {*NO_OUTCOME, "fail"}
-                )
-                if is_error and not meanings.keys() & {function, ANY} and word in guess.words_of(path, calls):
-                    guess.mean(path, word, "error", function)
+        if vocabulary.kind_of(function) == "read":
+            for path in guess.reading.fields("result", function):
+                for word, meanings in guess.reading.outcomes.get(path, {}).items():
+                    is_error = (
+                        word[:1].isalpha()
+                        and word not in NO
+                        and set(meanings.values()) <= {*NO_OUTCOME, "fail"}
+                    )
+                    if (
+                        is_error
+                        and not meanings.keys() & {function, ANY}
+                        and word in guess.words_of(path, calls)
+                    ):
+                        guess.mean(path, word, "error", function)
 
 
 def _result_word(word: str) -> str | None:
@@ -393,7 +408,9 @@ def _says_absent_otherwise(guess: Guess) -> bool:
 
 def _distrust(guess: Guess, path: str) -> None:
     """Question a word that was taken for "no answer came", if reads with it returned a written value."""
-    reading, words, suspects = guess.reading, guess.table.words(path), dict[str, str]()
+    reading = guess.reading
+    words = guess.table.words(path)
+    suspects = dict[str, str]()
     written = None
     for function, calls in guess.calls.items():
         results = reading.fields("result", function) if vocabulary.kind_of(function) == "read" else []
@@ -426,16 +443,19 @@ def _distrust(guess: Guess, path: str) -> None:
 
 def _read_renamed(guess: Guess) -> None:
     """Make each field an outcome for the functions whose words in it the user has given a meaning."""
-    for path in guess.table.paths if guess.names.words or guess.names.reading else ():
-        for function, calls in guess.calls.items():
-            is_outcome = guess.reading.role(path, function) == "outcome"
-            if guess.reading.role(path, function) == "result" and vocabulary.kind_of(function) != "read":
-                for word in filter(str.isdigit, guess.words_of(path, calls)):
-                    if meaning := guess.names.words.get(f"{function}:{guess.table.short_name(path)}:{word}"):
-                        guess.mean(path, word, meaning, function)
-            if is_outcome or (guess.is_free(path, function) and guess.is_renamed(path)):
-                guess.assign([] if is_outcome else [path], "outcome", function)
-                for word in guess.words_of(path, calls):
-                    if guess.reading.meaning(path, word, function) is None:
-                        is_timeout = vocabulary.TIMEOUT.search(word) or _result_word(word) == "info"
-                        guess.mean(path, word, "info" if is_timeout else "ok", function)
+    if guess.names.words or guess.names.reading:
+        for path in guess.table.paths:
+            for function, calls in guess.calls.items():
+                is_outcome = guess.reading.role(path, function) == "outcome"
+                if guess.reading.role(path, function) == "result" and vocabulary.kind_of(function) != "read":
+                    for word in filter(str.isdigit, guess.words_of(path, calls)):
+                        if meaning := guess.names.words.get(
+                            f"{function}:{guess.table.short_name(path)}:{word}"
+                        ):
+                            guess.mean(path, word, meaning, function)
+                if is_outcome or (guess.is_free(path, function) and guess.is_renamed(path)):
+                    guess.assign([] if is_outcome else [path], "outcome", function)
+                    for word in guess.words_of(path, calls):
+                        if guess.reading.meaning(path, word, function) is None:
+                            is_timeout = vocabulary.TIMEOUT.search(word) or _result_word(word) == "info"
+                            guess.mean(path, word, "info" if is_timeout else "ok", function)

@@ -87,7 +87,8 @@ def _tells_match(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
 
 def _is_result(guess: Guess, path: str, function: str) -> bool:
     """Return False for the zero value that Go gives a write, and for a report on a plain write."""
-    kind, calls = vocabulary.kind_of(function), guess.calls[function]
+    kind = vocabulary.kind_of(function)
+    calls = guess.calls[function]
     values = [each for each in guess.answered(path, calls) if each is not None]
     if kind in ("write", "cas") and all(each in ("", 0) and each is not False for each in values):
         return False
@@ -161,7 +162,8 @@ def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) ->
 
     An empty field is among those, since a store may have lost every write.
     """
-    calls, written = guess.calls[function], written_values(guess)
+    calls = guess.calls[function]
+    written = written_values(guess)
     found = {path: tokens(guess.answered(path, calls)) for path in ranks}
     statuses = {path for path in ranks if _are_statuses(found[path], written)}
     filled = [path for path in ranks if found[path] and path not in statuses]

@@ -156,7 +156,9 @@ def _possible_intervals(
 
 def _place_the_only_time(guess: Guess, time: str, duration: str) -> None:
     """Decide whether the time beside a duration is the start or the end: a client's calls don't overlap."""
-    table, reading, fitting = guess.table, guess.reading, []
+    table = guess.table
+    reading = guess.reading
+    fitting = []
     for path in (time, duration):
         if unit := _unit(table, path, is_duration=path == duration):
             reading.units.setdefault(path, unit)
@@ -190,7 +192,8 @@ def _keeps_clients_apart(guess: Guess) -> bool:
 def _settle_duration(guess: Guess) -> None:
     """Make sure that a duration can be added to the time stamp beside it."""
     reading = guess.reading
-    stamps, duration = reading.fields("start") + reading.fields("end"), reading.fields("duration")[0]
+    stamps = reading.fields("start") + reading.fields("end")
+    duration = reading.fields("duration")[0]
     if len(stamps) != 1 or (stamps[0] in reading.units) == (duration in reading.units):
         return
     if duration in reading.units:
@@ -230,7 +233,8 @@ def stamps_of(table: Table, reading: Reading, role: str) -> list[Any]:
 
 def starts_and_ends(table: Table, reading: Reading) -> tuple[list[Any], list[Any]]:
     """Return the start and the end of each record, with the one that is missing derived from the duration."""
-    starts, ends = stamps_of(table, reading, "start"), stamps_of(table, reading, "end")
+    starts = stamps_of(table, reading, "start")
+    ends = stamps_of(table, reading, "end")
     known = reading.fields("start") + reading.fields("end")
     if len(known) != 1 or not reading.fields("duration"):
         return starts, ends

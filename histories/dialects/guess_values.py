@@ -62,7 +62,8 @@ def _name_codes(guess: Guess) -> None:
         pairs = tuple(sorted(named.items()))
         words = " and ".join(f"{code} is meant to be {vocabulary.with_article(name)}" for code, name in pairs)
         unnamed = Choice(words=tuple((code, "NAME") for code, _ in pairs))
-        path, suggested = guess.reading.fields("function")[0], Alternative(words, Choice(words=pairs))
+        path = guess.reading.fields("function")[0]
+        suggested = Alternative(words, Choice(words=pairs))
         guess.questions.append(Question(path, unnamed, (suggested,), is_required=True))
         return
     example = ",".join(f"{code}={named.get(code, 'NAME')}" for code in sorted(codes))
@@ -129,7 +130,8 @@ def _guess_conditions(guess: Guess) -> None:
 
 def _name_what_is_missing(guess: Guess) -> None:
     for function, calls in guess.calls.items():
-        kind, named = vocabulary.kind_of(function), value_fields(guess, function)
+        kind = vocabulary.kind_of(function)
+        named = value_fields(guess, function)
         needs_value = kind in ("write", "insert", "cas") or (kind == "add" and _reads_lists(guess))
         if needs_value and not guess.reading.fields("argument", function) and not named:
             problem = "no field was recognised as the value: use --map value=FIELD"
@@ -154,7 +156,8 @@ def _reads_lists(guess: Guess) -> bool:
 
 
 def _lacks_expected(guess: Guess, function: str) -> bool:
-    paths, calls = guess.reading.fields("argument", function), guess.calls[function]
+    paths = guess.reading.fields("argument", function)
+    calls = guess.calls[function]
     is_pair = any(isinstance(each, list | dict) for path in paths for each in guess.asked(path, calls))
     others = [path for path in may_be_arguments(guess, function) if tokens(guess.asked(path, calls))]
     return (

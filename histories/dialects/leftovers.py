@@ -70,12 +70,8 @@ def ask_about_leftovers(guess: Guess) -> None:
     if not guess.is_native:
         _set_reports_aside(guess)
     leftovers = _Leftovers(guess)
-    for path in () if guess.is_native or ANY in guess.names.ignored else guess.table.paths:
-        if functions := leftovers.unexplained_in(path):
-            earlier = [each for each in guess.questions if each.path == path and each.assumed.ignored]
-            guess.questions[:] = [each for each in guess.questions if each not in earlier]
-            suspected = [one for each in earlier for one in each.alternatives]
-            guess.questions.append(leftovers.question(path, functions, suspected))
+    if not (guess.is_native or ANY in guess.names.ignored):
+        _ask_about_unexplained(guess, leftovers)
     guess.questions += leftovers.possible_refusals()
     if guess.is_native:
         guess.questions += [*leftovers.unread_flags(), *_contradictions(guess)]
@@ -85,19 +81,31 @@ def ask_about_leftovers(guess: Guess) -> None:
             guess.questions[:] = [*(asked for asked in guess.questions if asked not in earlier), question]
 
 
+def _ask_about_unexplained(guess: Guess, leftovers: _Leftovers) -> None:
+    for path in guess.table.paths:
+        if functions := leftovers.unexplained_in(path):
+            earlier = [each for each in guess.questions if each.path == path and each.assumed.ignored]
+            guess.questions[:] = [each for each in guess.questions if each not in earlier]
+            suspected = [one for each in earlier for one in each.alternatives]
+            guess.questions.append(leftovers.question(path, functions, suspected))
+
+
 def _contradictions(guess: Guess) -> Iterator[Question]:
     """Yield a question for each word of a further field that would overrule the type of a native entry."""
     for path, words in guess.reading.outcomes.items():
         name = guess.table.short_name(path)
-        for word, meanings in words.items() if path not in ("type", *guess.stated) else ():
-            guessed = {
-                each for function, each in meanings.items() if not guess.stated_meaning(path, word, function)
-            }
-            is_mapped = any(path in paths for paths in guess.mapped.values())
-            if guessed & {"info", "error", "fail", SKIP} and not is_mapped:
-                assumed = Choice(words=((f"{name}:{word}", "fail" if "fail" in guessed else "info"),))
-                stands = Alternative(f"the type holds, whatever {name} says", Choice(ignored=(name,)))
-                yield Question(path, assumed, (stands,))
+        if path not in ("type", *guess.stated):
+            for word, meanings in words.items():
+                guessed = {
+                    each
+                    for function, each in meanings.items()
+                    if not guess.stated_meaning(path, word, function)
+                }
+                is_mapped = any(path in paths for paths in guess.mapped.values())
+                if guessed & {"info", "error", "fail", SKIP} and not is_mapped:
+                    assumed = Choice(words=((f"{name}:{word}", "fail" if "fail" in guessed else "info"),))
+                    stands = Alternative(f"the type holds, whatever {name} says", Choice(ignored=(name,)))
+                    yield Question(path, assumed, (stands,))
 
 
 def _set_reports_aside(guess: Guess) -> None:
@@ -108,19 +116,20 @@ def _set_reports_aside(guess: Guess) -> None:
         is_write = (
             vocabulary.kind_of(function) in ("write", "insert") and vocabulary.plain(function) != "append"
         )
-        for path in guess.reading.fields("result", function) if is_write else ():
-            pairs = zip(guess.answered(path, calls), calls, strict=True)
-            echoes = [
-                answer == guess.value_of("argument", call)
-                for answer, call in pairs
-                if type(answer) in (str, int) and answer != ""
-                if not guess.reading.meaning(path, word_of(answer), function)
-                and not is_acknowledgement(answer)
-            ]
-            is_guessed = guess.reading.role(path, function) == "result" and path not in guess.stated
-            if is_guessed and 2 * sum(echoes) < len(echoes):
-                del guess.reading.roles[path][function]
-                guess.assign([path] * guess.tells_failures(path, function), "outcome", function)
+        if is_write:
+            for path in guess.reading.fields("result", function):
+                pairs = zip(guess.answered(path, calls), calls, strict=True)
+                echoes = [
+                    answer == guess.value_of("argument", call)
+                    for answer, call in pairs
+                    if type(answer) in (str, int) and answer != ""
+                    if not guess.reading.meaning(path, word_of(answer), function)
+                    and not is_acknowledgement(answer)
+                ]
+                is_guessed = guess.reading.role(path, function) == "result" and path not in guess.stated
+                if is_guessed and 2 * sum(echoes) < len(echoes):
+                    del guess.reading.roles[path][function]
+                    guess.assign([path] * guess.tells_failures(path, function), "outcome", function)
 
 
 def ask_about_results(guess: Guess, dropped: Collection[str]) -> Iterator[Question]:
@@ -138,7 +147,9 @@ def ask_about_results(guess: Guess, dropped: Collection[str]) -> Iterator[Questi
 
 class _Leftovers:
     def __init__(self, guess: Guess) -> None:
-        self._guess, self._table, self._reading = guess, guess.table, guess.reading
+        self._guess = guess
+        self._table = guess.table
+        self._reading = guess.reading
         self._outcomes = Outcomes(guess.table, guess.reading)
         self._answered = {
             function: [
@@ -153,7 +164,8 @@ class _Leftovers:
 
     def unexplained_in(self, path: str) -> list[str]:
         """Return the functions in which a field is not explained."""
-        guess, table = self._guess, self._table
+        guess = self._guess
+        table = self._table
         if table.holds_only_objects(path) or any(path.startswith(f"{each}.") for each in self._passed_on):
             return []
         without_role = [each for each in guess.calls if self._has_no_role(path, each)]
@@ -183,10 +195,8 @@ class _Leftovers:
             vocabulary.is_harmless(path) or f"{path}.path" in self._reading.roles
         ):  # the rest of a URL is its host
             return True
-        words, calls = (
-            self._table.words(path),
-            [call for function_calls in self._guess.calls.values() for call in function_calls],
-        )
+        words = self._table.words(path)
+        calls = [call for function_calls in self._guess.calls.values() for call in function_calls]
         used = {
             words[number] for call in calls for number in (call.request, call.answer) if number is not None
         }
@@ -205,7 +215,8 @@ class _Leftovers:
 
     def _advances_with_time(self, path: str) -> bool:
         """Return whether no answer's number is less than an earlier one of its key, and a write's is more."""
-        guess, events = self._guess, []
+        guess = self._guess
+        events = []
         keys = [self._table.words(each) for each in self._reading.fields("key")]
         for function, calls in self._answered.items():
             for call, number in zip(calls, guess.answered(path, calls), strict=True):
@@ -224,7 +235,9 @@ class _Leftovers:
 
     def _says_something(self, path: str, function: str) -> bool:
         """Return whether a field without a role tells anything about the calls of a function."""
-        guess, calls, answered = self._guess, self._guess.calls[function], self._answered[function]
+        guess = self._guess
+        calls = self._guess.calls[function]
+        answered = self._answered[function]
         values = [*guess.asked(path, calls), *guess.answered(path, calls)]
         if all(each in (None, "", [], {}) for each in values):
             return False
@@ -245,7 +258,8 @@ class _Leftovers:
 
     def _is_repetition(self, path: str, function: str) -> bool:
         """Return whether a field only repeats another, as an answer repeats its key or names its request."""
-        guess, kind = self._guess, vocabulary.kind_of(function)
+        guess = self._guess
+        kind = vocabulary.kind_of(function)
         calls = self._answered[function] or guess.calls[function]
         # A flag, and the first totals of a counter, may equal the arguments by chance.
         roles = ["key", "function", *["result"] * (kind == "read")]
@@ -296,7 +310,8 @@ class _Leftovers:
 
     def _has_unread_words(self, path: str, function: str) -> bool:
         """Return whether a field has a guessed role, under which different answers all count as success."""
-        guess, role = self._guess, self._reading.role(path, function)
+        guess = self._guess
+        role = self._reading.role(path, function)
         if role not in ("outcome", "result") or vocabulary.kind_of(function) == "read":
             return False
         name = self._table.short_name(path)
@@ -325,7 +340,8 @@ class _Leftovers:
 
     def question(self, path: str, functions: Sequence[str], suspected: Sequence[Alternative]) -> Question:
         """Return the question about an unexplained field. `suspected` are meanings that earlier steps saw."""
-        guess, words = self._guess, self._table.words(path)
+        guess = self._guess
+        words = self._table.words(path)
         answered = {call for function in functions for call in self._answered[function]}
         calls = [
             call
@@ -342,19 +358,20 @@ class _Leftovers:
         guess = self._guess
         functions = [function for function in guess.calls if vocabulary.kind_of(function) == "cas"]
         calls = [call for function in functions for call in self._answered[function]]
-        for path in self._table.paths if calls else ():
-            if (
-                guess.words_of(path, calls).keys() - {""} == {"true", "false"}
-                and set(having := guess.functions_with(path)) <= set(functions)
-                and not (guess.has_events and any(guess.asked(path, calls)))
-                and not any(self._is_read_as_flag(path, function) for function in having)
-            ):
-                name = self._table.short_name(path)
-                matched = Alternative(
-                    f"{name} tells whether a cas matched", Choice(fields=(("applied", name),))
-                )
-                refused = alternative_for(guess, path, "true", "mismatch", calls)
-                yield Question(path, Choice(ignored=(name,)), (matched, refused), is_required=True)
+        if calls:
+            for path in self._table.paths:
+                if (
+                    guess.words_of(path, calls).keys() - {""} == {"true", "false"}
+                    and set(having := guess.functions_with(path)) <= set(functions)
+                    and not (guess.has_events and any(guess.asked(path, calls)))
+                    and not any(self._is_read_as_flag(path, function) for function in having)
+                ):
+                    name = self._table.short_name(path)
+                    matched = Alternative(
+                        f"{name} tells whether a cas matched", Choice(fields=(("applied", name),))
+                    )
+                    refused = alternative_for(guess, path, "true", "mismatch", calls)
+                    yield Question(path, Choice(ignored=(name,)), (matched, refused), is_required=True)
 
     def _is_read_as_flag(self, path: str, function: str) -> bool:
         """Return whether the user, the reading or the user's model settles what a flag says."""
@@ -370,28 +387,29 @@ class _Leftovers:
         """Yield a question for each field of a native log that is no note, and says no to some writes."""
         guess = self._guess
         for function, calls in self._answered.items():
-            for path in guess.free(None, function) if vocabulary.kind_of(function) != "read" else ():
-                words = guess.words_of(path, calls).keys()
-                is_flag = words <= {"", *NO, *YES} and not (
-                    vocabulary.is_harmless(path) or path in NATIVE_FIELDS
-                )
-                for word in sorted(words & set(NO)) if is_flag else ():
-                    refused = alternative_for(guess, path, word, refusal_of(guess, function), calls)
-                    yield Question(path, ignoring(guess, path, [function]), (refused,))
+            if vocabulary.kind_of(function) != "read":
+                for path in guess.free(None, function):
+                    words = guess.words_of(path, calls).keys()
+                    is_flag = words <= {"", *NO, *YES} and not (
+                        vocabulary.is_harmless(path) or path in NATIVE_FIELDS
+                    )
+                    if is_flag:
+                        for word in sorted(words & set(NO)):
+                            refused = alternative_for(guess, path, word, refusal_of(guess, function), calls)
+                            yield Question(path, ignoring(guess, path, [function]), (refused,))
 
     def possible_refusals(self) -> Iterator[Question]:
         """Yield a question for each error of a write that may be a refusal, and is not asked about yet."""
-        guess, errors = self._guess, set[tuple[str, str]]()
+        guess = self._guess
+        errors = set[tuple[str, str]]()
         for function, calls in guess.calls.items():
             answers = {call.answer for call in calls if vocabulary.kind_of(function) != "read"}
             outcomes = {self._outcomes.by_field(number, function) for number in answers if number is not None}
             errors.update(filter(None, (self._possible_refusal(each, function) for each in outcomes)))
         asked = {spelling for each in guess.questions for spelling, _ in each.assumed.words}
         for path in dict.fromkeys(path for path, _ in sorted(errors)):
-            name, words = (
-                self._table.short_name(path),
-                sorted(word for error_path, word in errors if error_path == path),
-            )
+            name = self._table.short_name(path)
+            words = sorted(word for error_path, word in errors if error_path == path)
             if len(words) > MAX_NAMED_ERRORS:
                 words = sorted({word.partition(":")[0] for word in words})
             for word in words if len(words) <= MAX_NAMED_ERRORS else [ANY]:

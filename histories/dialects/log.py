@@ -46,8 +46,13 @@ class Log:
         notes: Sequence[str] = (),
         format: str = "",  # noqa: A002 - as in `History`
     ) -> None:
-        self.source, self.table, self.names, self.format = source, table, names, format
-        self._data_types, self._keyed, self._notes = data_types, keyed, notes
+        self.source = source
+        self.table = table
+        self.names = names
+        self.format = format
+        self._data_types = data_types
+        self._keyed = keyed
+        self._notes = notes
         self._guess = guess = Guess(table, names, {name for functions in data_types for name in functions})
         guess_frame(guess)
         if not guess.problems:
@@ -59,7 +64,8 @@ class Log:
             ask_about_skipped(guess)
         self.reading = guess.reading
         self.questions = self._still_open(guess.questions)
-        self.functions, self.is_native = list(guess.calls), guess.is_native
+        self.functions = list(guess.calls)
+        self.is_native = guess.is_native
         self.records_by_process: dict[int, list[list[int]]] = {}
         """That of `Translation`, once the history is made."""
         if names or names.ignored:

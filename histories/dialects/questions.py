@@ -44,7 +44,8 @@ def offers(
 
     `calls` are those whose outcome it could change, and `successes` its words in reads that found a value.
     """
-    name, words = guess.table.short_name(path), set(guess.table.words(path))
+    name = guess.table.short_name(path)
+    words = set(guess.table.words(path))
     totals = list(_as_total(guess, path, functions))
     found = [*totals, *_as_stored_value(guess, path, functions)]
     is_flag = words <= {"", *NO, *YES}
@@ -87,9 +88,11 @@ def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Itera
     """Yield the roles that would check a field of answers as the value that a function found."""
     if _is_named_like_no_value(path) or not guess.of_answers([path]):
         return
-    name, written = guess.table.short_name(path), written_values(guess)
+    name = guess.table.short_name(path)
+    written = written_values(guess)
     for function in functions:
-        kind, calls = vocabulary.kind_of(function), guess.calls[function]
+        kind = vocabulary.kind_of(function)
+        calls = guess.calls[function]
         answers = guess.answered(path, calls)
         is_echo = guess.has_events and not any(
             answer is not None and answer != asked
@@ -147,7 +150,8 @@ def _meanings_of_words(
     guess: Guess, path: str, calls: Sequence[GuessedCall], successes: set[str]
 ) -> Iterator[Alternative]:
     """Yield what each word of a field with few words may say about the calls that have it."""
-    name, words = guess.table.short_name(path), guess.table.words(path)
+    name = guess.table.short_name(path)
+    words = guess.table.words(path)
     groups: dict[tuple[str, str], list[GuessedCall]] = {}
     for call in calls:
         word = "" if call.answer is None else words[call.answer]
@@ -200,7 +204,8 @@ def alternative_for(
     guess: Guess, path: str, word: str, meaning: str, calls: Sequence[GuessedCall]
 ) -> Alternative:
     """Return the reading in which a word of a field has a meaning for the functions of some calls."""
-    name, functions = guess.table.short_name(path), sorted({call.function for call in calls})
+    name = guess.table.short_name(path)
+    functions = sorted({call.function for call in calls})
     having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")
     choice = Choice(words=tuple((f"{function}:{name}:{word}", meaning) for function in functions))
     if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):

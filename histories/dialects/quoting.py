@@ -43,18 +43,18 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
                 log.table.records[each] for each in process_records[history.process[:index].count(process)]
             ]
     places = Counter((record.source, record.line) for record in log.table.records)
-    texts, headers = dict[tuple[str, int], str](), dict[str, list[str]]()
-    for source in (
-        {record.source for records in found.values() for record in records} if log.format in OF_LINES else ()
-    ):
-        first = next(record for record in log.table.records if record.source == source)
-        wanted = {record.line for records in found.values() for record in records}
-        lines = _lines_of(source, wanted.union(range(1, first.line) if log.format == "csv" else ()))
-        texts |= {(source, line): text for line, text in lines.items() if places[source, line] == 1}
-        name = next(iter(first.fields))
-        headers[source] = [f"{n}: {text}" for n, text in lines.items() if n < first.line and name in text][
-            -1:
-        ]
+    texts = dict[tuple[str, int], str]()
+    headers = dict[str, list[str]]()
+    if log.format in OF_LINES:
+        for source in {record.source for records in found.values() for record in records}:
+            first = next(record for record in log.table.records if record.source == source)
+            wanted = {record.line for records in found.values() for record in records}
+            lines = _lines_of(source, wanted.union(range(1, first.line) if log.format == "csv" else ()))
+            texts |= {(source, line): text for line, text in lines.items() if places[source, line] == 1}
+            name = next(iter(first.fields))
+            headers[source] = [
+                f"{n}: {text}" for n, text in lines.items() if n < first.line and name in text
+            ][-1:]
     has_several = len({source for source, _ in places}) > 1
 
     def line_of(record: LogRecord) -> str:

@@ -63,7 +63,8 @@ def _open(members: Mapping[Any, Any], prefix: str, fields: dict[str, Any], depth
         if isinstance(value, dict) and depth < MAX_DEPTH and len(value) <= MAX_MEMBERS:
             inner = value
             if len(value) == 1 and vocabulary.is_tag(str(name), str(tag := next(iter(value)))):
-                fields[path], inner = tag, value[tag]
+                fields[path] = tag
+                inner = value[tag]
                 if not isinstance(inner, dict):
                     inner = {"args": inner if isinstance(inner, list) else [inner]}
             _open(inner, f"{path}.", fields, depth + 1)
@@ -160,7 +161,8 @@ class Table:
     def few_words(self, path: str) -> Counter[str]:
         """Count the words of a field, if it has few. Objects, lists and empty fields are no words."""
         if path not in self._few_words:
-            column, counts = self.column(path), Counter[str]()
+            column = self.column(path)
+            counts = Counter[str]()
             for part in (column[: 10 * FEW_WORDS], column):  # most fields show soon that they have many
                 values = Counter(each for each in part if not isinstance(each, (dict, list)))
                 if len(values) > FEW_WORDS:

@@ -32,7 +32,8 @@ def with_checked_answers(
     entries: Iterable[Entry], roles: Mapping[str, Mapping[str, Sequence[str]]], remarks: list[str]
 ) -> Iterator[Entry]:
     """Yield the entries with those operations changed. `roles` has the fields by function and role."""
-    every, said = list(entries), dict[str, None]()
+    every = list(entries)
+    said = dict[str, None]()
     answered = list(_answered(every))
     comparisons = [each for each in answered if vocabulary.kind_of(each.function) == "cas"]
     for function, invocation, completion, _ in answered:
@@ -109,5 +110,6 @@ def _compare(comparisons: Sequence[_Answered], *, has_flag: bool) -> int | None:
         if is_told and has_matched != completion["applied"]:
             contradictions.append(line)
         elif not has_matched:
-            invocation["value"], completion["applied"] = [found, found], True
+            invocation["value"] = [found, found]
+            completion["applied"] = True
     return min(contradictions, default=None)

@@ -26,12 +26,14 @@ def ask_about_rivals(guess: Guess) -> None:
         paths = [path for path in rivals if _is_open(guess, contest, path)]
         answers = tuple(as_role(guess, path, option, function) for path in paths)
         assumed = as_role(guess, chosen, option, function).choice
-        for path in (chosen, *paths) if paths else ():
-            guess.questions.append(Question(path, assumed, answers, is_required=True))
+        if paths:
+            for path in (chosen, *paths):
+                guess.questions.append(Question(path, assumed, answers, is_required=True))
 
 
 def _is_open(guess: Guess, contest: Contest, rival: str) -> bool:
-    look, calls = guess.answered if contest.option == "result" else guess.asked, guess.calls[contest.function]
+    look = guess.answered if contest.option == "result" else guess.asked
+    calls = guess.calls[contest.function]
     differs = look(rival, calls) != look(contest.chosen, calls)
     return differs and guess.reading.role(rival, contest.function) in OPEN_ROLES
 

@@ -33,11 +33,13 @@ def ask_about_skipped(guess: Guess) -> None:
     for (path, word), functions in ended.items():
         refusals = {refusal_of(guess, each) for each in functions}
         meanings = dict.fromkeys(["ok", *(refusals if len(refusals) == 1 else ()), "fail", "info"])
+        if not functions:
+            meanings.clear()
         answers = tuple(
             Alternative(
                 f"an operation that ends with {word} {PREDICATES[each]}", Choice(words=((word, each),))
             )
-            for each in (meanings if functions else ())
+            for each in meanings
         )
         skipped = Choice(words=((word, SKIP),))
         guess.questions.append(Question(path, skipped, answers, is_required=True, subject=word))

@@ -89,7 +89,9 @@ class Translation:
     """The entries of one log. After `entries`, the attributes complete its history."""
 
     def __init__(self, table: Table, reading: Reading, *, is_log: bool) -> None:
-        self._table, self._reading, self._is_log = table, reading, is_log
+        self._table = table
+        self._reading = reading
+        self._is_log = is_log
         self._outcomes = Outcomes(table, reading)
         self._layouts: dict[str, _Layout] = {}
         self._expected: dict[int, Any] = {}
@@ -97,7 +99,8 @@ class Translation:
         self._assumed: Counter[str] = Counter()
         """The operations that were taken for timeouts, by the reason."""
         self.is_whole = not reading.fields("event")
-        self.clients, self.times = Clients(), StampTable()
+        self.clients = Clients()
+        self.times = StampTable()
         self.remarks: list[str] = []
         self.by_line = False
         self.records_by_process: dict[int, list[list[int]]] = {}
@@ -137,13 +140,15 @@ class Translation:
             )
 
     def _rows(self) -> list[Row]:
-        table, reading = self._table, self._reading
+        table = self._table
+        reading = self._reading
         events = table.first_of(reading.fields("event"))
         clients = table.first_of(reading.fields("client"))
         has_client = bool(reading.fields("client"))
         names_both = bool(reading.fields("function-event"))
         invoked: dict[Any, str] = {}
-        rows, skipped = [], []
+        rows = []
+        skipped = []
         for number, (record, named) in enumerate(
             zip(table.records, functions_of(table, reading), strict=True)
         ):
@@ -180,7 +185,9 @@ class Translation:
         return self._layouts[function]
 
     def _values(self, record: LogRecord, layout: _Layout, meaning: str) -> dict[str, Any]:
-        fields, role_fields, found = record.fields, layout.fields, {}
+        fields = record.fields
+        role_fields = layout.fields
+        found = {}
         if key := role_fields["key"]:
             parts = [fields.get(path) for path in key]
             found["key"] = parts[0] if len(key) == 1 else None if parts.count(None) == len(key) else parts
@@ -200,7 +207,8 @@ class Translation:
         return found
 
     def _spellings(self, record: LogRecord, function: str) -> dict[str, str]:
-        role_fields, texts = self._layout(function).fields, record.spellings
+        role_fields = self._layout(function).fields
+        texts = record.spellings
         names = {
             "process": "client",
             "key": "key",
@@ -238,7 +246,8 @@ class Translation:
         return Caveat(f"{len(skipped):,} objects in the log were skipped because they are not operations")
 
     def _events(self, rows: list[Row]) -> Iterator[Entry]:
-        table, reading = self._table, self._reading
+        table = self._table
+        reading = self._reading
         stamps = {role: stamps_of(table, reading, role) for role in ("start", "end", "time")}
         running: set[int] = set()
         is_native = reading.fields("client") == ["process"] and reading.fields("event") == ["type"]
@@ -282,11 +291,9 @@ class Translation:
 
     def _begun(self, row: Row) -> tuple[str, Any]:
         """Return the function and the argument of an operation, with its condition."""
-        record, role_fields, value = (
-            self._table.records[row.number],
-            self._layout(row.function).fields,
-            row.fields.get("value"),
-        )
+        record = self._table.records[row.number]
+        role_fields = self._layout(row.function).fields
+        value = row.fields.get("value")
         if role_fields["version"] and not row.is_read:
             return VERSIONED_PUT, [record.fields.get(role_fields["version"][0]) or 0, value]
         is_conditional = any(
@@ -299,7 +306,8 @@ class Translation:
         return "get" if role_fields["version"] else row.function, value
 
     def _invocation(self, row: Row, time: int | None) -> Entry:
-        record, layout = self._table.records[row.number], self._layout(row.function)
+        record = self._table.records[row.number]
+        layout = self._layout(row.function)
         function, value = self._begun(row)
         self._expected[row.fields["process"]] = row.fields.get("expected")
         self.records_by_process.setdefault(row.fields["process"], []).append([row.number])
@@ -316,7 +324,8 @@ class Translation:
 
     def _completion(self, row: Row, time: int | None, doubt: str | None = None) -> Entry:
         """Return the completion of a row. With a `doubt` its outcome is unknown, for that reason."""
-        record, layout = self._table.records[row.number], self._layout(row.function)
+        record = self._table.records[row.number]
+        layout = self._layout(row.function)
         meaning, path, word = self._outcomes.decisive(row.number, row.function)
         is_familiar = bool(word) and vocabulary.NO_ANSWER.search(word) is not None
         is_answered = meaning in ("ok", "absent", "mismatch") or (meaning == "error" and not is_familiar)
@@ -345,7 +354,8 @@ class Translation:
 
     def _answer(self, row: Row, record: LogRecord, meaning: str, *, is_outcome: bool) -> dict[str, Any]:
         """Return the type of a completion with its value."""
-        kind, versions = vocabulary.kind_of(row.function), self._layout(row.function).fields["version"]
+        kind = vocabulary.kind_of(row.function)
+        versions = self._layout(row.function).fields["version"]
         result = None if meaning == "absent" or (is_outcome and not row.is_read) else row.fields.get("result")
         if meaning in ("info", "error", "fail"):
             return {
@@ -364,7 +374,8 @@ class Translation:
                 "applied": applied,
                 ANSWERS_OF: row.function,
             }
-        is_conditional, compared = kind == "cas" or bool(role_fields["if-absent"]), role_fields["compared"]
+        is_conditional = kind == "cas" or bool(role_fields["if-absent"])
+        compared = role_fields["compared"]
         if compared and record.fields.get(compared[0]) != self._expected.get(row.fields["process"]):
             return {"type": "ok", "value": None, "applied": False}
         if meaning == "mismatch" or (meaning == "absent" and is_conditional):
@@ -417,7 +428,8 @@ def _object(record: LogRecord, path: str | None) -> Any:
 
 def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
     """Return the fields without a role. Those beside the request and the answer count as `part`."""
-    fields, unread = record.fields, {}
+    fields = record.fields
+    unread = {}
     for field in layout.unread:
         value = fields.get(field.name)
         if value is not None and (value or field.name not in layout.shared):

@@ -131,7 +131,8 @@ class _Parser:
 
     def consume(self, tokens: list[str]) -> None:
         """Take a run of tokens; raises `MalformedError` at the first that is out of place."""
-        atoms, pending = self._atoms, self._pending
+        atoms = self._atoms
+        pending = self._pending
         for token in tokens:
             if token in atoms and self._stack and not pending:
                 self._items.append(atoms[token])
@@ -183,7 +184,8 @@ class _Parser:
         if len(self._stack) >= MAX_ENTRY_DEPTH:
             raise MalformedError(f"nested deeper than {MAX_ENTRY_DEPTH} levels")
         self._stack.append(_Frame(token, self.line, self._items, self._pending))
-        self._items, self._pending = [], []
+        self._items = []
+        self._pending = []
 
     def _opens_container(self, token: str) -> bool:
         """The first bracket of the file, if it is no map and not discarded, holds all entries."""
@@ -204,7 +206,8 @@ class _Parser:
                 f"found {token}, expected {CLOSING[opening]} for the {opening} of line {line}"
             )
         value: Any = self._items
-        self._items, self._pending = items, pending
+        self._items = items
+        self._pending = pending
         if opening == "{":
             try:
                 value = mapping(value, self._keys if self._is_in_value() else MapKeys())

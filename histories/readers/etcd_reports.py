@@ -41,7 +41,8 @@ def translate_etcd(name: str, entries: Iterable[Entry], remarks: list[str]) -> I
 
 
 def _operation(line: int, entry: Mapping[str, Any]) -> Iterator[Entry]:
-    asked, told = entry["Input"], entry.get("Output") or {}
+    asked = entry["Input"]
+    told = entry.get("Output") or {}
     f, value = _request(asked)
     common = {"process": entry.get("ClientId", entry.get("ClientID", 0)), "f": f}
     yield Entry(line, {**common, "type": "invoke", "value": value, "time": entry["Call"]})

@@ -36,7 +36,8 @@ MAX_CACHED_TEXTS, MAX_CACHED_TEXT_CHARS = 1024, 80
 
 def read_jepsen_log(source: Source) -> Iterator[Batch]:
     """Yield the operations of a Jepsen log; its other lines become a remark in `source.notes`."""
-    skipped, keys = 0, MapKeys()
+    skipped = 0
+    keys = MapKeys()
     for block in source.blocks():
         batch = Batch(block.first, [])
         for number, line in enumerate(block.lines, block.first):

@@ -40,7 +40,9 @@ def read_json_stream(source: Source) -> Iterator[Entry]:
 
 def read_json_object(source: Source) -> Iterator[Entry]:
     """Yield the elements of the first list of objects inside an object."""
-    window, known, skipped = Window(source), None, 0
+    window = Window(source)
+    known = None
+    skipped = 0
     outline: list[str] = []  # the text of the file without its operations
     while True:
         found = next(

@@ -56,7 +56,8 @@ class Moments:
         """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
         if isinstance(stamp, Mapping):
             parts = {re.split("[_-]", name)[0].lower(): value for name, value in stamp.items()}
-            seconds, nanoseconds = parts.get("secs", parts.get("seconds")), parts.get("nanos", 0)
+            seconds = parts.get("secs", parts.get("seconds"))
+            nanoseconds = parts.get("nanos", 0)
             if not (str(seconds).isdecimal() and str(nanoseconds).isdecimal()):
                 raise ValueError(EXPECTED)
             return int(str(seconds)) * _SECOND + int(nanoseconds)

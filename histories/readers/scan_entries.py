@@ -125,27 +125,33 @@ def scan_lines(text: Text, line: int, where: int, tables: Tables, entries: Entri
             where = INSIDE + (CLOSE_LIST if text[at] == OPEN_LIST else CLOSE_ROUND)
             at = after_blanks(text, at + 1, tables.edn)
         if text[at] in (OPEN_MAP, HASH) and where != AFTER:
-            entries.line[count], where = line, max(where, BARE)
+            entries.line[count] = line
+            where = max(where, BARE)
             end = _scan_known(text, at, tables, entries, count)
             at = end if end >= 0 else _scan_entry(text, at, tables, entries, count)
             if at < 0:
                 return -1, where
-            at, count = after_blanks(text, at, tables.edn), count + 1
+            at = after_blanks(text, at, tables.edn)
+            count = count + 1
         if where > AFTER and where == INSIDE + text[at]:
-            at, where = after_blanks(text, at + 1, tables.edn), AFTER
+            at = after_blanks(text, at + 1, tables.edn)
+            where = AFTER
         if tables.edn and text[at] == SEMICOLON:
             while text[at] != LINE_END:
                 at += 1
         if text[at] != LINE_END:
             return -1, where
-        at, line = at + 1, line + 1
+        at = at + 1
+        line = line + 1
     return count, where
 
 
 @part
 def _scan_known(text: Text, at: int, tables: Tables, entries: Entries, entry: int) -> int:
     """Scan an entry of a layout that was seen before, and return its end; or -1 if it has another."""
-    entries.time[entry], entries.key[entry], entries.value[entry] = NO_TIME, NULL, MISSING
+    entries.time[entry] = NO_TIME
+    entries.key[entry] = NULL
+    entries.value[entry] = MISSING
     node = ROOT
     while at >= 0:
         node = follow(tables.layouts, node, text, at)
@@ -172,16 +178,24 @@ def _scan_entry(text: Text, begin: int, tables: Tables, entries: Entries, entry:
     at = after_blanks(text, at, tables.edn)
     if text[at] != OPEN_MAP:
         return -1
-    entries.process[entry], entries.time[entry] = _NO_PROCESS, NO_TIME
-    entries.key[entry], entries.value[entry] = NULL, MISSING
-    at, seen, holes, found = after_blanks(text, at + 1, tables.edn), 0, 0, tables.layouts.found
+    entries.process[entry] = _NO_PROCESS
+    entries.time[entry] = NO_TIME
+    entries.key[entry] = NULL
+    entries.value[entry] = MISSING
+    at = after_blanks(text, at + 1, tables.edn)
+    seen = 0
+    holes = 0
+    found = tables.layouts.found
     while True:
         member, hole, at = _scan_member(text, at, tables, entries, entry)
         if at < 0 or seen & member:
             return -1
-        found[3 * holes], found[3 * holes + 1], found[3 * holes + 2] = member, hole, at
+        found[3 * holes] = member
+        found[3 * holes + 1] = hole
+        found[3 * holes + 2] = at
         holes += member != NO_HOLE
-        at, seen = after_blanks(text, at, tables.edn), seen | member
+        at = after_blanks(text, at, tables.edn)
+        seen = seen | member
         if text[at] == CLOSE_MAP:
             break
         if not tables.edn:
@@ -254,7 +268,8 @@ def _scan_value(text: Text, at: int, tables: Tables) -> tuple[int, int]:
     place = 2 * whole & len(tables.recent) - 1
     if tables.recent[place] != whole or tables.recent[place + 1] == NULL:
         end, number = _number_value(text, at, tables)
-        tables.recent[place], tables.recent[place + 1] = whole, number
+        tables.recent[place] = whole
+        tables.recent[place + 1] = number
     return end, tables.recent[place + 1]
 
 
@@ -277,11 +292,13 @@ def pair(
 
     Returns the number of operations (-1: an entry is not plain) and of entries with remarks.
     """
-    count, remarked = found.before, 0
+    count = found.before
+    remarked = 0
     for entry in range(len(process)):
         if entries.key[entry] < 0:
             return -1, 0
-        shape, index = entries.shape[entry], running[process[entry]]
+        shape = entries.shape[entry]
+        index = running[process[entry]]
         if shapes.kind[shape] == INVOKE:
             if index != NEVER:
                 return -1, 0
@@ -295,16 +312,22 @@ def pair(
                 return -1, 0
             running[process[entry]] = NEVER
         if shapes.remark[shape]:
-            found.remarked[2 * remarked], found.remarked[2 * remarked + 1] = entry, index
+            found.remarked[2 * remarked] = entry
+            found.remarked[2 * remarked + 1] = index
             remarked += 1
     return count, remarked
 
 
 @part
 def _begin(entries: Entries, entry: int, f: int, found: Operations, index: int) -> None:
-    found.process[index], found.f[index], found.key[index] = entries.process[entry], f, entries.key[entry]
-    found.status[index], found.invoke[index], found.complete[index] = INFO, found.entries + entry, NEVER
-    found.time[index], found.end_time[index] = entries.time[entry], NO_TIME
+    found.process[index] = entries.process[entry]
+    found.f[index] = f
+    found.key[index] = entries.key[entry]
+    found.status[index] = INFO
+    found.invoke[index] = found.entries + entry
+    found.complete[index] = NEVER
+    found.time[index] = entries.time[entry]
+    found.end_time[index] = NO_TIME
     found.value[index] = NULL if entries.value[entry] == MISSING else entries.value[entry]
 
 
@@ -312,7 +335,8 @@ def _begin(entries: Entries, entry: int, f: int, found: Operations, index: int) 
 def _end(entries: Entries, entry: int, status: int, found: Operations, index: int) -> bool:
     if entries.key[entry] not in (NULL, found.key[index]):
         return False
-    found.status[index], found.end_time[index] = status, entries.time[entry]
+    found.status[index] = status
+    found.end_time[index] = entries.time[entry]
     found.complete[index] = found.entries + entry
     if status == OK and entries.value[entry] != MISSING:
         found.result[index] = entries.value[entry]

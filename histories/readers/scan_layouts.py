@@ -57,11 +57,13 @@ def follow(layouts: Layouts, node: int, text: Text, at: int) -> int:
 @part
 def _stands_at(layouts: Layouts, node: int, text: Text, at: int) -> bool:
     """The text ends with a line feed, which is in no piece, so this never runs past its end."""
-    word, end = layouts.begin[node], at + layouts.length[node]
+    word = layouts.begin[node]
+    end = at + layouts.length[node]
     while end - at >= 8:
         if eight_bytes(text, at) != layouts.words[word]:
             return False
-        at, word = at + 8, word + 1
+        at = at + 8
+        word = word + 1
     return _up_to(text, at, end) == layouts.words[word]
 
 
@@ -96,7 +98,9 @@ def learn(layouts: Layouts, text: Text, at: int, end: int, holes: int, shape: in
 @part
 def _child(layouts: Layouts, parent: int, text: Text, at: int, end: int, hole: int) -> int:
     """Return the child with a piece and a hole. If it is new, it becomes the last one."""
-    node, last, siblings = layouts.child[parent], NO_NODE, 0
+    node = layouts.child[parent]
+    last = NO_NODE
+    siblings = 0
     while node != NO_NODE:
         if (
             layouts.length[node] == end - at
@@ -108,7 +112,9 @@ def _child(layouts: Layouts, parent: int, text: Text, at: int, end: int, hole: i
     if siblings >= _SIBLINGS:
         return NO_NODE
     node = layouts.nodes[0]
-    layouts.nodes[0], layouts.length[node], layouts.hole[node] = node + 1, end - at, hole
+    layouts.nodes[0] = node + 1
+    layouts.length[node] = end - at
+    layouts.hole[node] = hole
     if last == NO_NODE:
         layouts.child[parent] = node
     else:
@@ -116,6 +122,8 @@ def _child(layouts: Layouts, parent: int, text: Text, at: int, end: int, hole: i
     word = layouts.begin[node]
     while end - at >= 8:
         layouts.words[word] = eight_bytes(text, at)
-        at, word = at + 8, word + 1
-    layouts.words[word], layouts.begin[node + 1] = _up_to(text, at, end), word + 1
+        at = at + 8
+        word = word + 1
+    layouts.words[word] = _up_to(text, at, end)
+    layouts.begin[node + 1] = word + 1
     return node

@@ -135,7 +135,9 @@ def after_simple(text: Text, at: int, edn: int, copy: Buffer, written: int) -> t
     while True:
         if text[at] == OPEN_LIST and depth < MAX_SCANNED_DEPTH:
             copy[written] = OPEN_LIST
-            at, written, depth = after_blanks(text, at + 1, edn), written + 1, depth + 1
+            at = after_blanks(text, at + 1, edn)
+            written = written + 1
+            depth = depth + 1
             if text[at] != CLOSE_LIST:
                 continue
         else:
@@ -145,7 +147,8 @@ def after_simple(text: Text, at: int, edn: int, copy: Buffer, written: int) -> t
             at = after_blanks(text, at, edn)
         while text[at] == CLOSE_LIST:
             copy[written] = CLOSE_LIST
-            written, depth = written + 1, depth - 1
+            written = written + 1
+            depth = depth - 1
             if depth == 0:
                 return at + 1, written
             at = after_blanks(text, at + 1, edn)
@@ -171,7 +174,8 @@ def _after_atom(text: Text, at: int, edn: int, copy: Buffer, written: int) -> tu
         word = NULL if word == NIL else word
         while word:
             copy[written] = word & 0xFF
-            word, written = word >> 8, written + 1
+            word = word >> 8
+            written = written + 1
         return end, written
     if end < 0:
         return -1, 0

@@ -264,7 +264,8 @@ class _Scanner:
             self._draft.lines.add(entries.line[start], end - start)
 
     def _finish(self) -> Scanned:
-        draft, columns = self._draft, self._columns
+        draft = self._draft
+        columns = self._columns
         for grown in columns.values():
             del grown[self._operation_count :]
         for name in _COLUMNS_OF_DRAFT:

@@ -96,7 +96,8 @@ def _lines(source: Source) -> Iterator[tuple[int, bytes]]:
 def _of_text(source: Source) -> Iterator[_Transaction]:
     session = 0
     for line, raw in _lines(source):
-        text, start = raw.decode(errors="replace").partition("//")[0].rstrip(), 0
+        text = raw.decode(errors="replace").partition("//")[0].rstrip()
+        start = 0
         if text and not text.strip("-"):
             session += 1
             continue
@@ -144,7 +145,8 @@ def _expect(window: Window, source: Source, mark: str, *, keep: bool = False) ->
 
 
 def _transaction(source: Source, line: int, session: int, fields: dict[str, Any]) -> _Transaction:
-    events, committed = fields.get("events"), fields.get("committed", fields.get("success"))
+    events = fields.get("events")
+    committed = fields.get("committed", fields.get("success"))
     if not isinstance(events, list) or not isinstance(committed, bool):
         expected = 'expected a transaction such as {"events": [], "committed": true}'
         raise HistoryError(source.name, line, f"found {show(fields)}, {expected}")

@@ -78,11 +78,13 @@ def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
         both = list(dict.fromkeys([*texts, *found]))
         if value is None:  # an empty cell is also what operations without an argument have
             if (words := set(texts) - {""}) and set(found) - words:
-                strings[value], different[value] = words, both
+                strings[value] = words
+                different[value] = both
         elif both[1:]:
             is_float_form = type(value) is int and not any('"' in text for text in both)
             if texts[1:] and (not is_float_form or set(texts) <= set(found)):
-                strings[value], different[value] = set(both), both
+                strings[value] = set(both)
+                different[value] = both
             else:
                 (doubtful if texts[1:] or found[1:] else merged)[value] = both
     _as_strings(rows, ("value", "expected", "result"), strings)
@@ -112,7 +114,8 @@ def _as_strings(rows: Sequence[Row], fields: Sequence[str], strings: dict[Any, s
     """
     for row in rows:
         for name in fields:
-            text, value = row.spellings.get(name), _distinct(row.fields.get(name))
+            text = row.spellings.get(name)
+            value = _distinct(row.fields.get(name))
             if text is not None and text in strings.get(value, ()):
                 bare = text.strip('"')
                 row.fields[name] = bare if bare == _usual(value) or bare not in strings[value] else text

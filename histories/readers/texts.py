@@ -34,7 +34,9 @@ class TextSet:
     def __init__(self) -> None:
         self.pool = bytearray()
         self.begins = filled(1, 0)
-        self._codes, self._slots, self._state = filled(0, 0), filled(1, 0), filled(2, 0)
+        self._codes = filled(0, 0)
+        self._slots = filled(1, 0)
+        self._state = filled(2, 0)
 
     def __len__(self) -> int:
         return self._state[COUNT]
@@ -92,7 +94,8 @@ def append(texts: Texts, text: Text, begin: int, end: int) -> None:
 def finish(texts: Texts, end: int) -> int:
     """Return the number of the next text, which was written up to `end`; keep it if it is new."""
     count = texts.state[COUNT]
-    begin, code = texts.begins[count], 0
+    begin = texts.begins[count]
+    code = 0
     last = max(begin, end - 1)
     for word in range((last - begin + 7) >> 3):
         code = mixed(code, _word(texts, begin + 8 * word, last))
@@ -105,7 +108,9 @@ def finish(texts: Texts, end: int) -> int:
         if texts.codes[number] == code and _is_text(texts, number, begin, end):
             return number
         slot = (slot + 1) & (len(texts.slots) - 1)
-    texts.slots[slot], texts.codes[count], texts.begins[count + 1] = count + 1, code, end + 1
+    texts.slots[slot] = count + 1
+    texts.codes[count] = code
+    texts.begins[count + 1] = end + 1
     texts.state[COUNT] = count + 1
     return count
 

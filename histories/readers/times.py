@@ -92,7 +92,8 @@ def _as_integers(stamps: Sequence[float]) -> list[int]:
         return list(map(int, stamps))
     whole_digits = len(str(int(largest)))
     factor = 10.0 ** min(MAX_DECIMALS, FLOAT_DIGITS - whole_digits)
-    rounded, distinct = [round(stamp * factor) for stamp in stamps], set(stamps)
+    rounded = [round(stamp * factor) for stamp in stamps]
+    distinct = set(stamps)
     if len(set(rounded)) == len(distinct):
         return rounded
     ranks = {stamp: rank for rank, stamp in enumerate(sorted(distinct))}

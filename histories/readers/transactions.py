@@ -52,7 +52,8 @@ class _Parsed(Sequence[Any]):
     """Values that are parsed when they are asked for."""
 
     def __init__(self, texts: TextSet, numbers: Column) -> None:
-        self._texts, self._numbers = texts, numbers
+        self._texts = texts
+        self._numbers = numbers
 
     def __len__(self) -> int:
         return len(self._numbers)
@@ -110,7 +111,9 @@ def as_transactions(scanned: Scanned, name: str) -> History | None:
     source = _Source(
         simple.pool, simple.begins, draft.status, scanned.values, scanned.results, APPEND if lists else WRITE
     )
-    names, first, whole = TextSet(), filled(len(draft.f) + 1, 0), [filled(0, 0) for _ in range(6)]
+    names = TextSet()
+    first = filled(len(draft.f) + 1, 0)
+    whole = [filled(0, 0) for _ in range(6)]
     for begin in range(0, len(draft.f), BATCH):
         end = min(begin + BATCH, len(draft.f))
         size = _measure(source, begin, end)
@@ -155,15 +158,18 @@ def _measure(source: _Source, begin: int, end: int) -> int:
 def _read_batch(source: _Source, begin: int, end: int, names: Texts, first: Column, found: _Found) -> bool:
     found.counts[0] = found.counts[1] = 0
     for transaction in range(begin, end):
-        asked, told = source.begins[source.values[transaction]], source.begins[_told(source, transaction)]
+        asked = source.begins[source.values[transaction]]
+        told = source.begins[_told(source, transaction)]
         if source.text[asked] != OPEN_LIST or source.text[told] != OPEN_LIST:
             return False
-        asked, told = asked + 1, told + 1
+        asked = asked + 1
+        told = told + 1
         while source.text[told] != CLOSE_LIST:
             asked, told = _read_action(source, transaction, asked, told, names, found)
             if told < 0:
                 return False
-            asked, told = asked + (source.text[asked] == COMMA), told + (source.text[told] == COMMA)
+            asked = asked + (source.text[asked] == COMMA)
+            told = told + (source.text[told] == COMMA)
         if source.text[asked] != CLOSE_LIST:
             return False
         first[transaction + 1] = first[begin] + found.counts[0]
@@ -175,7 +181,8 @@ def _read_action(
     source: _Source, transaction: int, asked: int, told: int, names: Texts, found: _Found
 ) -> tuple[int, int]:
     """Read one action and compare it with its invocation. Return the ends of both."""
-    text, action = source.text, found.counts[0]
+    text = source.text
+    action = found.counts[0]
     name = after_name(text, told + 1, 0) if text[told] == OPEN_LIST else -1
     if name < 0 or text[name] != COMMA:
         return -1, -1
@@ -195,11 +202,9 @@ def _read_action(
         if not _is_null(text, asked):
             return -1, -1
         asked += 4
-    found.owner[action], found.kind[action], found.start[action] = (
-        transaction,
-        does != READ,
-        found.counts[2] + before,
-    )
+    found.owner[action] = transaction
+    found.kind[action] = does != READ
+    found.start[action] = found.counts[2] + before
     found.name[action] = add(names, text, name + 1, value)
     found.length[action] = (
         found.counts[1] - before if does != READ or source.status[transaction] == OK else -1

@@ -73,7 +73,8 @@ class Connections:
 
     def __init__(self, name: str, peers: Sequence[str], timeout: int, node: Callbacks) -> None:
         self._dials = [peer for peer in peers if peer < name]
-        self._timeout, self._node = timeout, node
+        self._timeout = timeout
+        self._node = node
         self._open: dict[str, _Connection] = {}
         self._newest_dial: dict[str, int] = {}
         self._number = 0
@@ -171,7 +172,8 @@ class Connections:
     def _send_segment(
         self, peer: str, connection: _Connection, number: int | str, now: int, body: Body | None = None
     ) -> None:
-        connection.spoke, connection.owes_ack = now, False
+        connection.spoke = now
+        connection.owes_ack = False
         header = [connection.dialed, connection.accepted, number, connection.received]
         self._node.send(peer, {**(body or {"type": HEADER}), HEADER: header})
 

@@ -86,7 +86,9 @@ class Folder:
                 (place / name).mkdir()
             else:
                 (place / name).write_bytes(data + self._torn.get(name, b""))
-        self.path, self._real_since, self._device = place, time_ns() - SECOND, place.stat().st_dev
+        self.path = place
+        self._real_since = time_ns() - SECOND
+        self._device = place.stat().st_dev
         self._inodes = {name: inode for name, inode, _ in _read(str(place), "")}
         for name in self._inodes.keys() & self._times.keys():
             os.utime(place / name, ns=(self._times[name],) * 2)

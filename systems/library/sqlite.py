@@ -50,8 +50,11 @@ class _Simulated:
         self.library.sqlite3_vfs_find.restype = c_void_p
         self.real = _Vfs.from_address(self.library.sqlite3_vfs_find(None))
         self.vfs = _Vfs.from_buffer_copy(self.real)
-        self.vfs.name, self.vfs.open, self.vfs.time = b"splitbrain", _Open(self._open), _Time(self._time)
-        self.vfs.randomness, self.vfs.sleep = _Randomness(self._randomness), _Sleep(self._sleep)
+        self.vfs.name = b"splitbrain"
+        self.vfs.open = _Open(self._open)
+        self.vfs.time = _Time(self._time)
+        self.vfs.randomness = _Randomness(self._randomness)
+        self.vfs.sleep = _Sleep(self._sleep)
         self._methods: dict[int, _Methods] = {}
         self.killed: object = None
 

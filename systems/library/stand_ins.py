@@ -72,7 +72,8 @@ class _StandIn:
     """Unlike a function, and like the built-in that it replaces, it doesn't become a method in a class."""
 
     def __init__(self, original: Callable[..., Any], simulated: Callable[..., Any]) -> None:
-        self.__wrapped__, self.__name__ = original, original.__name__
+        self.__wrapped__ = original
+        self.__name__ = original.__name__
         self._simulated = simulated
 
     def __call__(self, *arguments: Any, **options: Any) -> Any:
@@ -82,7 +83,10 @@ class _StandIn:
         return self._simulated(node, *arguments, **options)
 
 
-_real_open, _real_os_open, _real_fsync, _real_getpid = io.open, os.open, os.fsync, os.getpid
+_real_open = io.open
+_real_os_open = os.open
+_real_fsync = os.fsync
+_real_getpid = os.getpid
 _real_utime = os.utime
 
 

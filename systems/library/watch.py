@@ -64,7 +64,8 @@ class FolderWatch:
         self._inotify: _Inotify = _local.inotify
         self.is_reliable = self._inotify.file is not None
         self._descriptors: set[int] = set()
-        self._changed, self._open_files = True, 0
+        self._changed = True
+        self._open_files = 0
 
     def add(self, folder: str, *, files_closed: bool = False) -> None:
         """Watch a folder, if it is new. Unless `files_closed`, files that it already has may be open."""

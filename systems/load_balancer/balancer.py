@@ -41,7 +41,8 @@ class Balancer(Node):
 
     def started(self) -> None:
         """Assume that all servers are healthy, and resend the requests that were in flight."""
-        servers, weights = self.of_role("server"), self.settings["weights"]
+        servers = self.of_role("server")
+        weights = self.settings["weights"]
         equal = self.settings["policy"] != "weighted"
         self.weights = {
             server: 1 if equal else weights[place % len(weights)] for place, server in enumerate(servers)

@@ -21,7 +21,9 @@ class Locks(PlainMachine):
 
     def apply(self, command: Mapping[str, Json], at: int = 0) -> dict[str, Json]:
         """Expire sessions, then apply a request. Requests are idempotent."""
-        wish, session, lock = command["type"], command["session"], command["lock"]
+        wish = command["type"]
+        session = command["session"]
+        lock = command["lock"]
         if command["term"] > self.term:
             self.extend_leases(command["term"], command["until"])
         self.end_sessions(command["now"])
@@ -38,7 +40,8 @@ class Locks(PlainMachine):
 
     def extend_leases(self, term: int, until: int) -> None:
         """Restart all leases under a new master, which can't know their remaining time (2.9)."""
-        self.term, self.leases = term, dict.fromkeys(self.leases, until)
+        self.term = term
+        self.leases = dict.fromkeys(self.leases, until)
 
     def end_sessions(self, now: int) -> None:
         """End the sessions whose leases are over, and free their locks (2.8)."""

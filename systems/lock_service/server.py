@@ -17,7 +17,8 @@ class LockServer(RaftNode):
         if wish == "acquire" and not self.has_access(src, lock):
             self.send(src, "denied", lock=lock, after=None)
         elif self.leadership is not None:
-            now, lease = self.clock.steady, int(self.settings["lease"] * SECOND)
+            now = self.clock.steady
+            lease = int(self.settings["lease"] * SECOND)
             times = {"term": self.term, "now": now, "until": now + lease}
             command: dict[str, Json] = {"type": wish, "session": session, "lock": lock, **times}
             self.replicate(self.leadership, Request(session, number, wish), command)
@@ -28,6 +29,7 @@ class LockServer(RaftNode):
 
     def answer_from_session(self, request: Request) -> None:
         """Send a session its newest answer. A session's name begins with its worker's."""
-        session, (number, answer) = request.client, self.sessions[request.client]
+        session = request.client
+        (number, answer) = self.sessions[request.client]
         worker = session.partition(".")[0]
         self.send(worker, "told", session=session, number=number, answer=answer, after=None)

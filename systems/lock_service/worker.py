@@ -27,7 +27,8 @@ class Worker(Node):
 
     def started(self) -> None:
         """Open a session with a unique name."""
-        self.session, self.lease = self.new_id(), 0
+        self.session = self.new_id()
+        self.lease = 0
         self.when_keep_alive()
 
     def when_keep_alive(self) -> None:
@@ -38,7 +39,8 @@ class Worker(Node):
     def ask(self, wish: str, lock: str = "") -> None:
         """Ask all lock servers. The number is the time of asking, from which a lease counts."""
         self.number = max(self.number + 1, self.clock.steady)
-        servers, session = self.of_role("server"), self.session
+        servers = self.of_role("server")
+        session = self.session
         self.send(servers, "ask", session=session, number=self.number, wish=wish, lock=lock)
 
     def on_told(self, src: str, session: str, number: int, answer: dict[str, Json]) -> None:
@@ -82,7 +84,8 @@ class Worker(Node):
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Queue an operation for its file, which has the name of the key."""
-        idle, file = not self.jobs, canonical(operation.get("key")).removeprefix('"')
+        idle = not self.jobs
+        file = canonical(operation.get("key")).removeprefix('"')
         self.jobs.setdefault(file, {})[request] = operation
         if idle:
             self.begin_anew()
@@ -97,7 +100,8 @@ class Worker(Node):
 
         Even acquiring needs a lease: a session not known to be open may expire and reopen without its lock.
         """
-        self.stage, self.fields = stage, fields
+        self.stage = stage
+        self.fields = fields
         if not self.jobs:
             return
         self.timer("overdue", delay=self.settings["retry"])
@@ -118,7 +122,8 @@ class Worker(Node):
         """Apply the file's queued operations, each at most once."""
         if (self.stage, self.token) != ("fetch", token):
             return
-        machine, self.answers = KeyValueMachine(), dict(content.get("answers", {}))
+        machine = KeyValueMachine()
+        self.answers = dict(content.get("answers", {}))
         machine.restore(content.get("values", {}))
         for (client, msg_id, _), operation in self.jobs[file].items():
             if client not in self.answers or self.answers[client][0] < msg_id:

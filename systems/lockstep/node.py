@@ -177,7 +177,8 @@ def _build(owner: type[Lockstep]) -> None:
     """Run the build command. Only the build tool knows the sources, so it decides what is up to date."""
     if not owner.build:
         return
-    name, folder = shlex.join(owner.build), _folder(owner)
+    name = shlex.join(owner.build)
+    folder = _folder(owner)
     try:
         with _locked(folder, fcntl.LOCK_EX):
             done = subprocess.run(  # noqa: S603  the user's own command

@@ -126,7 +126,8 @@ class Process:
             while data:
                 data = data[self._input.write(data) :]
         line, newline, rest = self._unread.partition(b"\n")
-        parts, size = [line], len(line)
+        parts = [line]
+        size = len(line)
         while not newline:
             line, newline, rest = self._read(seconds).partition(b"\n")
             parts.append(line)

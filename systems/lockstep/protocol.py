@@ -106,7 +106,8 @@ def _read_effect(effect: Json) -> Effect:
     if type(kind) is not str or kind not in EFFECTS:
         raise ValueError(f'each effect to be an object whose "effect" is one of {", ".join(EFFECTS)}')
     make, fields = EFFECTS[kind]
-    values, known = [], 1
+    values = []
+    known = 1
     for name, (words, fits) in fields.items():
         value = effect.get(name)
         if not fits(value):

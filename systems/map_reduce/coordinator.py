@@ -104,7 +104,8 @@ class Coordinator(Node):
         """Take note of a completed map task; ignore that it was completed again (section 3.3)."""
         if job in self.jobs and not self.jobs[job].maps[number].completed:
             task = self.jobs[job].maps[number]
-            task.completed, task.place = True, src
+            task.completed = True
+            task.place = src
 
     def on_reduced(self, src: str, job: str, number: int, output: list[Json]) -> None:
         """Take a part of the output. The job is done when each reduce task is completed."""
@@ -147,7 +148,8 @@ class Coordinator(Node):
 
     def lose_output(self, task: Task) -> None:
         """Do a completed map task again: its output lies on the disk of a worker that is gone."""
-        task.completed, task.place = False, ""
+        task.completed = False
+        task.place = ""
 
     def back_up(self, name: str, task: Task) -> None:
         """Have a straggler's task done by another worker as well (section 3.6)."""

@@ -59,7 +59,9 @@ class Server(Snapshots):
         """Follow the highest ballot, since a lower one can't get anything chosen."""
         ballot = body.get("ballot", [])
         if ballot > self.highest:
-            self.highest, self.leads, self.promises = ballot, False, None
+            self.highest = ballot
+            self.leads = False
+            self.promises = None
             self.await_leader()
         elif ballot == self.highest and src == ballot[1] != self.name:
             self.await_leader()
@@ -101,7 +103,8 @@ class Server(Snapshots):
         if self.prevotes is None:
             return
         if highest > self.highest:
-            self.highest, self.promises = highest, None
+            self.highest = highest
+            self.promises = None
         self.prevotes.add(src)
         if is_majority(self.prevotes, self.servers):
             self.prepare()
@@ -109,7 +112,8 @@ class Server(Snapshots):
     def prepare(self) -> None:
         """Request promises for all unapplied slots, under a new ballot (3; phase 1a)."""
         self.persist("tried", ballot=[self.highest[0] + 1, self.name])
-        self.leads, self.promises = False, {}
+        self.leads = False
+        self.promises = {}
         self.send(self.servers, "prepare", ballot=self.highest, first=self.done + 1)
         self.await_leader()
 
@@ -131,7 +135,8 @@ class Server(Snapshots):
         self.promises[src] = accepted
         if is_majority(self.promises, self.servers):
             promises, self.promises = self.promises, None
-            self.leads, self.prevotes = True, None
+            self.leads = True
+            self.prevotes = None
             self.follower_heard_at = dict.fromkeys(self.peers, self.now)
             self.note("elected", ballot=ballot)
             self.cancel("no_leader")
@@ -141,7 +146,8 @@ class Server(Snapshots):
     def take_over(self, accepted: list[tuple[int, Ballot, Json]]) -> None:
         """Propose again what may have been chosen, and fill the gaps with commands that do nothing (3)."""
         newest = {slot: command for slot, _, command in sorted(accepted, key=lambda proposal: proposal[:2])}
-        self.proposed, self.acceptances = {}, {}
+        self.proposed = {}
+        self.acceptances = {}
         self.next_slot = self.done + 1
         for slot in range(self.next_slot, max([*newest, self.done]) + 1):
             self.propose(newest.get(slot))

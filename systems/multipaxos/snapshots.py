@@ -61,7 +61,8 @@ class Snapshots(Acceptor, Learner):
     def on_next_chunk(self, src: str, slot: int, offset: int) -> None:
         """Send a chunk, unless a newer snapshot has replaced that one."""
         if slot == self.compacted:
-            data, size = self.snapshot_text[offset : offset + MAX_BATCH_BYTES], len(self.snapshot_text)
+            data = self.snapshot_text[offset : offset + MAX_BATCH_BYTES]
+            size = len(self.snapshot_text)
             self.send(src, "chunk", after=None, slot=slot, offset=offset, data=data, size=size)
 
     def on_chunk(self, src: str, slot: int, offset: int, data: str, size: int) -> None:

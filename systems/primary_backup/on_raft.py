@@ -42,7 +42,8 @@ class ReplicatedViews(Views):
 
     def restore(self, snapshot: Json) -> None:
         newest, complete = snapshot
-        self.newest, self.complete = View(*newest), tuple(complete)
+        self.newest = View(*newest)
+        self.complete = tuple(complete)
 
 
 class ReplicatedViewService(ViewService, RaftNode):

@@ -124,7 +124,8 @@ class Server(Node):
 
     def wrote_state(self, number: int, place: int, values: Json, answers: list[Json]) -> None:
         """Go on from the primary's state."""
-        self.copied_in, self.place = number, place
+        self.copied_in = number
+        self.place = place
         self.machine.restore(values)
         for request, answer in answers:
             self.answers[request[0]] = [request, answer]

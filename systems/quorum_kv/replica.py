@@ -57,7 +57,8 @@ class Replica(Node):
             if min(done.answers.values())[0] < version:
                 self.note("differed", key=done.fields["key"])
             if done.request.type == "write":
-                version, value = self.next_version(version, name), done.value
+                version = self.next_version(version, name)
+                value = done.value
                 self.ask_all("store", done.request, value, **done.fields, version=version, value=value)
             else:
                 self.write_back(done.request, done.fields["key"], version, value)

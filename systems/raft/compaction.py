@@ -84,7 +84,8 @@ class Compaction(Quorums):
         if self.leadership is not None:
             self.save_new_entries(self.leadership)
         index = self.applied_index
-        term, digest = self.log.term_at(index), self.log.digest_at(index)
+        term = self.log.term_at(index)
+        digest = self.log.digest_at(index)
         self.log.compact(max(index - self.trailing_entries(), self.log.base_index))
         self.snapshot = Snapshot(
             index=index,
@@ -117,12 +118,15 @@ class Compaction(Quorums):
         snapshot = progress.snapshot
         assert snapshot is not None
         if progress.sending != snapshot.index:
-            progress.sending, progress.offset, progress.catching_up = snapshot.index, 0, True
+            progress.sending = snapshot.index
+            progress.offset = 0
+            progress.catching_up = True
         text = self.snapshot_text(snapshot)
         offset = min(progress.offset, len(text))
         data = text[offset : offset + self.limits.snapshot_chunk]
         progress.flight = snapshot.index
-        progress.flight_round, progress.flight_time = led.round, self.clock.steady
+        progress.flight_round = led.round
+        progress.flight_time = self.clock.steady
         self.send(
             peer,
             "install_snapshot",
@@ -144,7 +148,8 @@ class Compaction(Quorums):
 
     def on_snapshot_received(self, follower: str, term: int, round_: int, index: int, offset: int) -> None:
         """Send the next chunk from the offset that the follower reports (7, figure 13)."""
-        led, progress = self.leadership, self.heard_from(follower, term, round_)
+        led = self.leadership
+        progress = self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
         current = self.needs_snapshot(progress) and index == progress.sending
@@ -160,5 +165,6 @@ class Compaction(Quorums):
             return None
         progress.heard = self.clock.steady
         if round_number > progress.round:
-            progress.round, progress.confirmed = round_number, led.sent.get(round_number, NEVER)
+            progress.round = round_number
+            progress.confirmed = led.sent.get(round_number, NEVER)
         return progress

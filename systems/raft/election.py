@@ -51,7 +51,10 @@ class Election(Replication):
 
     def begin_prevote(self) -> None:
         """Request pre-votes without changing the term, and restart the election timer (thesis 9.6)."""
-        self.role, self.leader, self.votes, self.prevotes = FOLLOWER, None, {}, {}
+        self.role = FOLLOWER
+        self.leader = None
+        self.votes = {}
+        self.prevotes = {}
         self.note_role()
         self.request_prevotes()
         self.await_leader()
@@ -114,7 +117,10 @@ class Election(Replication):
         """Start the next term, vote for this server and request votes in parallel (5.2)."""
         self.term += 1
         self.vote = self.name
-        self.role, self.leader, self.votes, self.prevotes = CANDIDATE, None, {}, None
+        self.role = CANDIDATE
+        self.leader = None
+        self.votes = {}
+        self.prevotes = None
         self.note_role()
         self.request_votes()
         self.note("voted", term=self.term, for_=self.name, own=True, after=self.hard_state())
@@ -187,7 +193,9 @@ class Election(Replication):
         start = self.log.last_index + 1
         self.leadership = Leadership(start=start, unsaved=start, followers={})
         self.follow_members(self.leadership)
-        self.role, self.leader, self.votes = LEADER, self.name, {}
+        self.role = LEADER
+        self.leader = self.name
+        self.votes = {}
         self.note_role()
         last = self.log.last_index
         self.note("elected", term=self.term, last=last, digest=self.log.digest_at(last), after=None)
@@ -220,5 +228,6 @@ class Election(Replication):
     def hears_a_majority(self) -> bool:
         """Step down as a leader unless a majority answered within an election timeout (thesis 6.2)."""
         assert self.leadership is not None
-        now, heard = self.clock.steady, [progress.heard for progress in self.leadership.voters]
+        now = self.clock.steady
+        heard = [progress.heard for progress in self.leadership.voters]
         return self.majority_of(now, heard) >= now - self.limits.election_maximum

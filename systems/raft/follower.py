@@ -101,7 +101,8 @@ class Follower(Compaction):
     def merge(self, previous: int, entries: list[list[Json]]) -> tuple[int | None, int]:
         """Make the log hold the entries after `previous`; return where it was cut and the first new index."""
         held = self.already_held(previous, entries)
-        first, new = previous + 1 + held, entries[held:]
+        first = previous + 1 + held
+        new = entries[held:]
         return (self.append_new(first, new) if new else None), first
 
     def already_held(self, previous: int, entries: list[list[Json]]) -> int:
@@ -110,7 +111,8 @@ class Follower(Compaction):
         They and all later entries are kept, since the message may be old (5.3, figure 2: delete only on a
         conflict, append only new entries).
         """
-        index, last = previous + 1, self.log.last_index
+        index = previous + 1
+        last = self.log.last_index
         held = 0
         for term, _ in entries:
             if index + held > last or self.conflicts(index + held, term):
@@ -141,7 +143,8 @@ class Follower(Compaction):
 
         If the log ends before `previous`, no term conflicts, and the first missing index is reported.
         """
-        conflict_term, first = None, self.log.last_index + 1
+        conflict_term = None
+        first = self.log.last_index + 1
         if previous < first:
             conflict_term = self.log.term_at(previous)
             first = max(self.log.first_of_term_at(previous), self.log.base_index + 1)

@@ -54,7 +54,8 @@ class Joining(Election):
         self.timer("ask_peers", delay=0)
 
     def wrote_joined(self) -> None:
-        self.admission, self.has_joined = None, True
+        self.admission = None
+        self.has_joined = True
 
     def replace_log(self, records: Iterable[tuple[str, Mapping[str, Json]]]) -> int:
         """Go on joining after a snapshot, which may be older than this server's removal."""

@@ -199,7 +199,8 @@ class Log:
 
     def fingerprints(self, first: int, last: int) -> list[list[Json]]:
         """Return `[term, digest]` of the entries from `first` to `last`."""
-        begin, end = first - self.base_index, last + 1 - self.base_index
+        begin = first - self.base_index
+        end = last + 1 - self.base_index
         return list(map(list, zip(self._terms[begin:end], self._digests[begin:end], strict=True)))
 
     def digests(self, first: int, last: int) -> list[str]:

@@ -105,7 +105,8 @@ class RaftNode(Joining, Reads, ClientSessions, Membership):
         """
         if src not in self.peers:
             return
-        term, kind = body.get("term", 0), body["type"]
+        term = body.get("term", 0)
+        kind = body["type"]
         if term > self.term and self.adopts_term_with(kind):
             self.adopt_term(term, src if kind in FROM_LEADERS else None)
 

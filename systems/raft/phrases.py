@@ -32,10 +32,13 @@ def message(body: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _append(body: Mapping[str, Any]) -> str:
-    term, entries, previous = body["term"], body["entries"], body["previous"]
+    term = body["term"]
+    entries = body["entries"]
+    previous = body["previous"]
     if not entries:
         return f"sends {{to}} heartbeats of term {term}"
-    first, last = previous + 1, previous + len(entries)
+    first = previous + 1
+    last = previous + len(entries)
     which = f"entry {first}" if first == last else f"entries {first} to {last}"
     return f"sends {{to}} {which} in term {term} (committed: {body['commit']})"
 
@@ -92,7 +95,9 @@ def note(kind: str, fields: Mapping[str, Any]) -> str:
 
 
 def _role(fields: Mapping[str, Any]) -> str:
-    role, term, leader = fields["role"], fields["term"], fields.get("leader")
+    role = fields["role"]
+    term = fields["term"]
+    leader = fields.get("leader")
     if role == "follower":
         return f"follows {leader} in term {term}" if leader else f"knows no leader in term {term}"
     return f"is {role} in term {term}"

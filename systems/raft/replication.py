@@ -78,7 +78,8 @@ class Replication(Follower):
         entries = first_batch(self.log.entries(progress.next, limit)) if limit else []
         if entries:
             progress.flight = previous + len(entries)
-            progress.flight_round, progress.flight_time = led.round, self.clock.steady
+            progress.flight_round = led.round
+            progress.flight_time = self.clock.steady
         self.send(
             peer,
             "append_entries",
@@ -95,7 +96,8 @@ class Replication(Follower):
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
         """Handle an acknowledgement, and commit what a majority has acknowledged (5.3)."""
-        led, progress = self.leadership, self.heard_from(follower, term, round_)
+        led = self.leadership
+        progress = self.heard_from(follower, term, round_)
         if led is not None and progress is not None and self.advance(led, progress, match):
             self.commit(self.leader_commit(led))
 
@@ -113,7 +115,8 @@ class Replication(Follower):
         conflict_first: int,
     ) -> None:
         """Send earlier entries to a follower that lacks the one at `previous` (5.3)."""
-        led, progress = self.leadership, self.heard_from(follower, term, round_)
+        led = self.leadership
+        progress = self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
         if previous == progress.next - 1 and previous > progress.match:

@@ -68,7 +68,8 @@ class ClientSessions(Replication):
 
     def apply_committed(self) -> None:
         """Apply committed entries in log order, and answer the waiting clients (5.3)."""
-        first, last = self.applied_index + 1, min(self.commit_index, self.applied_index + APPLY_LIMIT)
+        first = self.applied_index + 1
+        last = min(self.commit_index, self.applied_index + APPLY_LIMIT)
         self.note("applied", first=first, digests=self.log.digests(first, last), term=self.term, after=None)
         waiting = self.leadership.clients if self.leadership is not None else {}
         for index in range(first, last + 1):

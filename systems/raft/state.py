@@ -53,8 +53,11 @@ class RaftState(Storage):
             self.save_new_entries(led)
         if self.role != FOLLOWER or self.prevotes is not None:
             self.cancel("tick")
-        self.role, self.leader, self.leadership = FOLLOWER, leader, None
-        self.votes, self.prevotes = {}, None
+        self.role = FOLLOWER
+        self.leader = leader
+        self.leadership = None
+        self.votes = {}
+        self.prevotes = None
         self.note_role()
         if led is not None:
             self.await_leader()
@@ -67,7 +70,8 @@ class RaftState(Storage):
 
     def adopt_term(self, term: int, leader: str | None) -> None:
         """Enter a newer term as a follower (5.1)."""
-        self.term, self.vote = term, None
+        self.term = term
+        self.vote = None
         self.become_follower(leader)
 
     def hear_from(self, leader: str) -> None:
@@ -95,7 +99,8 @@ class RaftState(Storage):
 
     def save_new_entries(self, led: Leadership) -> None:
         """Write the leader's new entries while they are being replicated (thesis 10.2.1)."""
-        first, last = led.unsaved, self.log.last_index
+        first = led.unsaved
+        last = self.log.last_index
         if first <= last:
             led.unsaved = last + 1
             self.note_appended(first, self.save_entries(first, self.log.entries(first)))
@@ -109,5 +114,6 @@ class RaftState(Storage):
 
     def note_appended(self, first: int, after: int | None) -> None:
         """Note that the durable log now ends with the entries from `first` on."""
-        entries, previous = self.log.fingerprints(first, self.log.last_index), self.log.digest_at(first - 1)
+        entries = self.log.fingerprints(first, self.log.last_index)
+        previous = self.log.digest_at(first - 1)
         self.note("appended", first=first, entries=entries, previous=previous, after=after)

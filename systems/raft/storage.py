@@ -111,7 +111,8 @@ class Storage(Node):
 
     def save_snapshot(self, snapshot: Snapshot) -> int:
         """Replace all records by the snapshot and what is left of the log, in one atomic write (7)."""
-        first, last = snapshot.index + 1, self.log.last_index
+        first = snapshot.index + 1
+        last = self.log.last_index
         records: list[tuple[str, dict[str, Json]]] = [
             ("snapshot", {"snapshot": snapshot.content()}),
             ("term", {"term": self.term, "vote": self.vote}),

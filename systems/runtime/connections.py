@@ -111,7 +111,9 @@ class PeerLink:
         elif not self._connection.stream.connected:
             self._connection.close("")
         else:
-            self._pause, self.due, self.early = FIRST_PAUSE_NS, None, None
+            self._pause = FIRST_PAUSE_NS
+            self.due = None
+            self.early = None
 
     def _connect(self, now: int) -> None:
         self._began = now
@@ -184,7 +186,8 @@ class Port(ABC):
     kind: ClassVar[str]
     longest: ClassVar[int]
     """Bytes in the longest line."""
-    max_connections, max_without_hello = MAX_CONNECTIONS, MAX_CONNECTIONS_WITHOUT_HELLO
+    max_connections = MAX_CONNECTIONS
+    max_without_hello = MAX_CONNECTIONS_WITHOUT_HELLO
 
     sockets: Sockets
     _: KW_ONLY
@@ -245,7 +248,8 @@ class Port(ABC):
         hello = value.get("hello") if isinstance(value, dict) else None
         if not isinstance(hello, dict):
             raise GarbageError("its first line is not a hello")
-        token, src = hello.get("token"), hello.get("src")
+        token = hello.get("token")
+        src = hello.get("src")
         if not isinstance(src, str):
             raise GarbageError("its hello has no sender")
         expected = credential(self.token, src).encode()

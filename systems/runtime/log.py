@@ -326,7 +326,8 @@ def _prefix(data: bytes, draw: random.Random, tear: bool | None) -> int:
         return draw.choice([0, *ends])
     end = draw.choice(ends)
     start = data.rfind(b"\n", 0, end - 1) + 1
-    first, last = start + CHECKSUM_BYTES + 1, end - 2
+    first = start + CHECKSUM_BYTES + 1
+    last = end - 2
     # Half of all tears fall near the record's end, where a reader that trusts a torn record is most likely to
     # accept it.
     if draw.random() < 0.5:

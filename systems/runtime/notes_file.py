@@ -29,7 +29,8 @@ class NotesFile:
 
     def __init__(self, directory: Path) -> None:
         """Open the file for appending."""
-        path, self._repeats = directory / NOTES, directory / "notes.repeated"
+        path = directory / NOTES
+        self._repeats = directory / "notes.repeated"
         self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o644)
         drop_torn_line(self._descriptor)
         self._lines: list[str] = []

@@ -113,7 +113,8 @@ class Stream:
         except BlockingIOError:
             return
         except OSError as error:
-            data, self.error = b"", error.strerror or str(error)
+            data = b""
+            self.error = error.strerror or str(error)
         if data:
             self._on_data(data)
         else:

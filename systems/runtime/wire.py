@@ -55,7 +55,9 @@ def as_envelope(value: Json) -> Envelope:
     """Return a decoded line as an envelope, or raise GarbageError."""
     if type(value) is not dict:
         raise GarbageError("not an envelope")
-    src, dest, body = value.get("src"), value.get("dest"), value.get("body")
+    src = value.get("src")
+    dest = value.get("dest")
+    body = value.get("body")
     if type(src) is not str or type(dest) is not str or type(body) is not dict:
         raise GarbageError("an envelope needs src, dest and body")
     if type(body.get("type")) is not str:

@@ -56,5 +56,6 @@ def _belongs_to_program(value: Any, cls: type[Service], adapter: str) -> bool:
     if module is None or module.__name__ == adapter:
         return False
     top = module.__name__.partition(".")[0]
-    file, folder = Path(getattr(module, "__file__", None) or "/").resolve(), cls.source_folder()
+    file = Path(getattr(module, "__file__", None) or "/").resolve()
+    folder = cls.source_folder()
     return top in cls.packages or file == folder / f"{top}.py" or file.is_relative_to(folder / top)

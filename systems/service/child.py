@@ -101,7 +101,8 @@ class Child:
 
 def _run(service: ProgramNode, folder: Path, requests: int, answers: int) -> NoReturn:
     """Run the child: the program in the main thread, and operations beside it."""
-    lock, handler = threading.Lock(), service.operation_handler()
+    lock = threading.Lock()
+    handler = service.operation_handler()
 
     def tell(request: Json, answer: Json) -> None:
         with lock, os.fdopen(answers, "wb", closefd=False) as pipe:

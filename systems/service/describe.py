@@ -27,7 +27,8 @@ _decode = json.JSONDecoder(parse_constant=str).raw_decode
 def describe_bytes(data: bytes) -> dict[str, Json]:
     """Return a `type` and a few fields: those of an HTTP request or response, a JSON object, or a word."""
     if request := HTTP_REQUEST.match(data):
-        method, path = request[1].decode(), request[2].decode()
+        method = request[1].decode()
+        path = request[2].decode()
         fixed = FIXED_PATH.match(path)[0] or "/"  # type: ignore[index]  # it matches the empty text too
         fields = _json_fields(data.partition(b"\r\n\r\n")[2])
         return {**({} if fixed == path else {"path": path}), **fields, "type": f"{method} {fixed}"}

@@ -37,10 +37,13 @@ class Files:
         self, process: Process, printed: Callable[[bytes], None], logged: Callable[[bytes], None]
     ) -> None:
         self._process = process
-        self.stdin, stdout, stderr = Endpoint(), Endpoint(), Endpoint()
+        self.stdin = Endpoint()
+        stdout = Endpoint()
+        stderr = Endpoint()
         self.endpoints = dict(enumerate((self.stdin, stdout, stderr)))
         for each in self.endpoints.values():
-            each.connected, each.descriptors = True, 1
+            each.connected = True
+            each.descriptors = 1
         self._sinks = {stdout: (printed, bytearray()), stderr: (logged, bytearray())}
         self._nonblocking: set[Endpoint] = set()
 
@@ -117,7 +120,8 @@ class Files:
 
 class _RawFile(io.RawIOBase):
     def __init__(self, files: Files, number: int) -> None:
-        self._files, self.name = files, number
+        self._files = files
+        self.name = number
 
     def fileno(self) -> int:
         return self.name
@@ -227,7 +231,8 @@ class Poll:
         return [(number, self._report(number, ready)) for number, ready in found]
 
     def _report(self, number: int, ready: int) -> int:
-        end, asked = current().process.files.endpoints.get(number), self._events.get(number, 0)
+        end = current().process.files.endpoints.get(number)
+        asked = self._events.get(number, 0)
         if end is None:
             return select.POLLNVAL  # another thread closed it meanwhile
         if asked & EPOLLET:

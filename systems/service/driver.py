@@ -89,7 +89,8 @@ class ProgramNode(Library):
         """Start the program as a child. Return the descriptor that its answers come on."""
         from .child import Child, real_hosts
 
-        self.hosts, self.__real_folder = real_hosts(config), disk / "files"
+        self.hosts = real_hosts(config)
+        self.__real_folder = disk / "files"
         self.__real_folder.mkdir(exist_ok=True)
         self.__child = Child(self, self.__real_folder)
         return self.__child.answers

@@ -58,7 +58,8 @@ class Modules:
     """The own modules of one process. `hooks` go into the globals of each."""
 
     def __init__(self, packages: Collection[str], hooks: Mapping[str, Any]) -> None:
-        self._packages, self._hooks = {*packages, *ALWAYS_OWN}, hooks
+        self._packages = {*packages, *ALWAYS_OWN}
+        self._hooks = hooks
         self._names = {"__main__"}
         """The names in `sys.modules` that mean something else, or nothing, in this process."""
         self._own: dict[str, ModuleType] = {"__main__": ModuleType("__main__")}
@@ -99,7 +100,9 @@ class Modules:
 
     def run_as_main(self, file: str, spec: ModuleSpec | None = None) -> None:
         module = sys.modules["__main__"]
-        module.__file__, module.__spec__, module.__package__ = file, spec, spec.parent if spec else None
+        module.__file__ = file
+        module.__spec__ = spec
+        module.__package__ = spec.parent if spec else None
         self.execute(file, module)
 
     def execute(self, file: str, module: ModuleType) -> None:
@@ -108,12 +111,14 @@ class Modules:
 
     def is_shared(self, name: str) -> bool:
         """Return whether a loaded module is an installed one, which all processes share."""
-        package, file = name.partition(".")[0], vars(sys.modules[name]).get("__file__") or ""
+        package = name.partition(".")[0]
+        file = vars(sys.modules[name]).get("__file__") or ""
         return package not in self._packages and name not in self._names and _is_installed(file, package)
 
     def claim(self, name: str) -> ModuleSpec | None:
         """Return how to load a module if it is the program's own, and remember its name."""
-        package, parent = name.partition(".")[0], name.rpartition(".")[0]
+        package = name.partition(".")[0]
+        parent = name.rpartition(".")[0]
         if package == "splitbrain" or (parent and package not in self._names):
             return None
         path = getattr(sys.modules.get(parent), "__path__", None)
@@ -148,7 +153,8 @@ class _Loader(SourceFileLoader):
 
 def find_and_load(name: str, import_: Any) -> Any:
     """Import a module that is not in `sys.modules`, in place of the import system's own function."""
-    package, (parent, _, child) = name.partition(".")[0], name.rpartition(".")
+    package = name.partition(".")[0]
+    (parent, _, child) = name.rpartition(".")
     thread = running.thread
     if thread is None or name in sys.modules:
         if _importing_outside and package in UNSUPPORTED_PACKAGES:

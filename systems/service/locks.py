@@ -24,7 +24,8 @@ class Lock:
     """A lock whose `owner` is the thread that is expected to release it, if there is one."""
 
     def __init__(self, *, is_mutex: bool = True) -> None:
-        self._held, self._is_mutex = False, is_mutex
+        self._held = False
+        self._is_mutex = is_mutex
         self.owner: Thread | None = None
         self.in_with_block = False
 
@@ -37,7 +38,8 @@ class Lock:
                 thread.process.suspect_deadlock()
             if not wait(lambda: not self._held, None if timeout < 0 else timeout, blocker=self):
                 return False
-        self._held, self.owner = True, running.thread if self._is_mutex else None
+        self._held = True
+        self.owner = running.thread if self._is_mutex else None
         return True
 
     def release(self) -> None:
@@ -45,7 +47,9 @@ class Lock:
             raise RuntimeError("release unlocked lock")
         if self.owner is not running.thread:
             self._is_mutex = False  # the program signals with it
-        self._held, self.owner, self.in_with_block = False, None, False
+        self._held = False
+        self.owner = None
+        self.in_with_block = False
 
     def locked(self) -> bool:
         return self._held

@@ -76,7 +76,9 @@ class Endpoint:
         return not self.stream or bool(self.error) or (self.connected and self.room() > 0)
 
     def fail(self, code: int) -> None:
-        self.error, self.at_eof, self.error_reported = code, self.stream, False
+        self.error = code
+        self.at_eof = self.stream
+        self.error_reported = False
 
     def take_error(self) -> int:
         """Return the pending error, which is reported once. A connection stays broken."""
@@ -96,14 +98,16 @@ class Endpoint:
 
 
 def connected_pair(*, stream: bool = True) -> tuple[Endpoint, Endpoint]:
-    one, other = Endpoint(stream=stream), Endpoint(stream=stream)
+    one = Endpoint(stream=stream)
+    other = Endpoint(stream=stream)
     one.family = other.family = socket.AF_UNIX
     _join(one, other)
     return one, other
 
 
 def _join(one: Endpoint, other: Endpoint) -> None:
-    one.twin, other.twin = other, one
+    one.twin = other
+    other.twin = one
     one.connected = other.connected = True
 
 
@@ -111,8 +115,10 @@ class Network:
     """The sockets of one process. `split_share` of the reads from TCP return only a part of what is there."""
 
     def __init__(self, process: Process, random: Random, split_share: float) -> None:
-        self._process, self._node = process, process.node
-        self._random, self._split_share = random, split_share
+        self._process = process
+        self._node = process.node
+        self._random = random
+        self._split_share = split_share
         self._names = {host: name for name, host in self._node.hosts.items()} | {CLIENT_ADDRESS: CLIENT_HOST}
         self._bound: dict[tuple[bool, Any], list[Endpoint]] = {}
         self._connections: dict[str, Endpoint] = {}
@@ -141,7 +147,8 @@ class Network:
     def bind(self, endpoint: Endpoint, port: Any = 0) -> None:
         self._last_port += not port
         self._refuse_clash(endpoint, port or self._last_port)
-        endpoint.port, endpoint.listening = port or self._last_port, not endpoint.stream
+        endpoint.port = port or self._last_port
+        endpoint.listening = not endpoint.stream
         self._bound.setdefault((endpoint.stream, endpoint.port), []).append(endpoint)
 
     def _refuse_clash(self, endpoint: Endpoint, port: Any) -> None:
@@ -175,7 +182,8 @@ class Network:
         if node is None or node == EVERY_NODE:
             raise os_error(errno.ENETUNREACH)
         if node != self._node.name:
-            endpoint.remote, endpoint.connection = node, (f"{self._incarnation}.{endpoint.port}", port)
+            endpoint.remote = node
+            endpoint.connection = (f"{self._incarnation}.{endpoint.port}", port)
             self._connections[endpoint.connection[0]] = endpoint
             self._control(endpoint, "connect")
         elif self.is_listening(port):
@@ -187,9 +195,12 @@ class Network:
         endpoint = Endpoint()
         listener = self._receiver(port, peer[1] if type(peer[1]) is int else 0, host, stream=True)
         assert listener is not None
-        endpoint.family, endpoint.options = listener.family, dict(listener.options)
+        endpoint.family = listener.family
+        endpoint.options = dict(listener.options)
         listener.edges += 1
-        endpoint.port, endpoint.peer, endpoint.connected = port, peer, True
+        endpoint.port = port
+        endpoint.peer = peer
+        endpoint.connected = True
         listener.queue.append(endpoint)
         return endpoint
 
@@ -272,7 +283,8 @@ class Network:
                 self._process.send(node, {"type": HEADER, HEADER: [name, port, 0, "reset"]})
                 return
             endpoint = self._accepted(port, self._address(node, int(name.rpartition(".")[2])))
-            endpoint.remote, endpoint.connection = node, (name, port)
+            endpoint.remote = node
+            endpoint.connection = (name, port)
             self._connections[name] = endpoint
         elif endpoint is not None:
             _take_segment(endpoint, kind, body)

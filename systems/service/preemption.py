@@ -33,7 +33,9 @@ class Preemption:
     """The hooks that `instrument.py` puts into a program. `share` of all sites are hot."""
 
     def __init__(self, scheduler: Scheduler, seed: int, share: float) -> None:
-        self._scheduler, self._seed, self._share = scheduler, seed, share
+        self._scheduler = scheduler
+        self._seed = seed
+        self._share = share
         self._cold: set[str] = set()
         self._holds: dict[str, int] = {}
         self._resting_until: dict[str, int] = {}
@@ -70,7 +72,8 @@ class Preemption:
             return None
         if scheduler.ticks >= scheduler.tick_limit:
             return lambda: self._switch(site, None)
-        hold, now = self._hold_at(site), scheduler.now()
+        hold = self._hold_at(site)
+        now = scheduler.now()
         if not hold or len(scheduler.threads) < 2 or now < self._resting_until.get(site, 0):
             return None
         if self._spent_until > now + LONGEST_HOLD_NS / HELD_SHARE:
@@ -91,21 +94,25 @@ class Preemption:
         return self._holds[site]
 
     def _switch(self, site: str, hold: int | None) -> None:
-        scheduler, thread = self._scheduler, self._scheduler.active
+        scheduler = self._scheduler
+        thread = self._scheduler.active
         assert thread is not None
-        ticks, began = scheduler.ticks, scheduler.now()
+        ticks = scheduler.ticks
+        began = scheduler.now()
         if hold is None:
             scheduler.end_slice(thread)
             return
         scheduler.block(thread, None, began + hold)
         if scheduler.ticks != ticks:  # other threads ran meanwhile, so the switch may matter
-            place, milliseconds = site.rpartition(":")[0], round(hold / MILLISECOND)
+            place = site.rpartition(":")[0]
+            milliseconds = round(hold / MILLISECOND)
             scheduler.process.note("preempted", thread=thread.handle.name, at=place, ms=milliseconds)
 
     def _hash_by_number(self, cls: Any) -> Any:
         """Hash instances by a serial number and not by address, so that sets of them keep one order."""
         if issubclass(type(cls), type) and cls.__hash__ is object.__hash__ and cls.__weakrefoffset__:
-            hashes, scheduler = self._hashes, self._scheduler
+            hashes = self._hashes
+            scheduler = self._scheduler
 
             def serial_hash(instance: object) -> int:
                 key = id(instance)

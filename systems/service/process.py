@@ -170,7 +170,8 @@ class Process:
     @contextmanager
     def outside(self) -> Iterator[None]:
         """Leave the simulation to import a library, which all processes and all later runs will share."""
-        streams, loaded = self._globals[0][1], len(sys.modules)
+        streams = self._globals[0][1]
+        loaded = len(sys.modules)
         own = {name: getattr(sys, name) for name in streams}
         vars(sys).update(streams)
         self.node.launching = True
@@ -227,7 +228,8 @@ class Process:
         cycle = find_cycle(self.scheduler.threads)
         if cycle and cycle == self._cycle:
             raise DeadlockError(describe_cycle(cycle))
-        self._cycle, self._deadlock_check = cycle, None
+        self._cycle = cycle
+        self._deadlock_check = None
         if cycle:
             self.suspect_deadlock()
 
@@ -253,7 +255,8 @@ class Process:
         """Send bytes on a connection. Writes in a row become one segment, such as HTTP's head and body."""
         if self.scheduler.killed:
             return
-        after, effects = self.node.awaited_record(), self.node.effects
+        after = self.node.awaited_record()
+        effects = self.node.effects
         last = effects[-1] if effects else None
         if isinstance(last, Send | Reply) and last.after == after and last.body.get(HEADER) == header:
             data = effects.pop().body[BYTES].encode("latin-1") + data  # type: ignore[union-attr]  # it is `last`

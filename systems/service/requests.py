@@ -84,7 +84,8 @@ class OperationRunner:
             try:
                 result = handler(operation)
                 if inspect.iscoroutine(result):
-                    loop, aio = self.loop, _asyncio()
+                    loop = self.loop
+                    aio = _asyncio()
                     result = aio.run_coroutine_threadsafe(result, loop).result() if loop else aio.run(result)
                 body = _answer_body(operation, result)
             except Exception as error:  # noqa: BLE001  as above

@@ -22,7 +22,8 @@ TYPE_MASK = 0xF
 
 # Operations on the enums are slow.
 MSG_DONTWAIT, MSG_PEEK, MSG_WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
-MSG_OOB, SOCK_NONBLOCK = int(socket.MSG_OOB), int(getattr(socket, "SOCK_NONBLOCK", 0))
+MSG_OOB = int(socket.MSG_OOB)
+SOCK_NONBLOCK = int(getattr(socket, "SOCK_NONBLOCK", 0))
 NO_TIMEOUT = struct.pack("ll", 0, 0)
 DETECTING_OPTIONS = {getattr(socket, name, None): name for name in ("TCP_KEEPIDLE", "TCP_USER_TIMEOUT")}
 
@@ -38,8 +39,12 @@ class Socket(socket.socket):
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None) -> None:  # noqa: A002  Python's signature
         process = current().process
-        self._files, self._network, self._host = process.files, process.network, process.node.host
-        self.proto, self._io_refs, self._closed = max(proto, 0), 0, False
+        self._files = process.files
+        self._network = process.network
+        self._host = process.node.host
+        self.proto = max(proto, 0)
+        self._io_refs = 0
+        self._closed = False
         self.timeout = 0.0 if type != -1 and type & SOCK_NONBLOCK else process.default_timeout
         if fileno is None:
             if type != -1 and type & TYPE_MASK not in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
@@ -48,11 +53,10 @@ class Socket(socket.socket):
             self._files.endpoints[fileno].family = socket.AddressFamily(
                 socket.AF_INET if family == -1 else family
             )
-        self._number, self._end = fileno, self._files.endpoints[fileno]
-        self.family, self.type = (
-            self._end.family,
-            socket.SOCK_STREAM if self._end.stream else socket.SOCK_DGRAM,
-        )
+        self._number = fileno
+        self._end = self._files.endpoints[fileno]
+        self.family = self._end.family
+        self.type = socket.SOCK_STREAM if self._end.stream else socket.SOCK_DGRAM
 
     def __del__(self) -> None:
         self._real_close()
@@ -167,12 +171,11 @@ class Socket(socket.socket):
         if end.error:
             code = end.take_error()
             self._network.unbind(end)
-            end.error, end.at_eof, end.port, end.peer = (
-                0,
-                False,
-                0,
-                None,
-            )  # Linux lets a refused socket try again
+            # Linux lets a refused socket try again.
+            end.error = 0
+            end.at_eof = False
+            end.port = 0
+            end.peer = None
             if code:
                 raise os_error(code)
         self._network.connect(end, *self._resolve(address))
@@ -290,7 +293,8 @@ class Socket(socket.socket):
 
 
 def socketpair(family: int = socket.AF_UNIX, type: int = socket.SOCK_STREAM, proto: int = 0) -> Any:  # noqa: A002  Python's signature
-    files, ends = current().process.files, connected_pair(stream=type & TYPE_MASK == socket.SOCK_STREAM)
+    files = current().process.files
+    ends = connected_pair(stream=type & TYPE_MASK == socket.SOCK_STREAM)
     return tuple(Socket(family, type, proto, files.add(end)) for end in ends)
 
 

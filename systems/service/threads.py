@@ -51,7 +51,9 @@ class Thread(greenlet):
 
     def __init__(self, scheduler: Scheduler, run: Callable[[], object], handle: threading.Thread) -> None:
         super().__init__(run)
-        self.scheduler, self.process, self.handle = scheduler, scheduler.process, handle
+        self.scheduler = scheduler
+        self.process = scheduler.process
+        self.handle = handle
         self.ident = scheduler.next_number()
         self.until: Callable[[], object] | None = None
         self.deadline: int | None = 0
@@ -185,7 +187,8 @@ class Scheduler:
         if self.killed and thread.unwind_attempts < MAX_UNWIND_ATTEMPTS:
             thread.unwind_attempts += 1
             raise Killed
-        thread.until, thread.deadline = until, deadline
+        thread.until = until
+        thread.deadline = deadline
         assert thread.parent is not None
         thread.parent.switch()
 
@@ -218,12 +221,14 @@ class Scheduler:
             self._resume(thread, thread.switch)
             if thread.dead:
                 self.threads.remove(thread)
-                thread.until, thread.asyncio_state = None, ()
+                thread.until = None
+                thread.asyncio_state = ()
             ready = self.ready_threads(now)
 
     def kill(self, last: Callable[[], object]) -> None:
         """Unwind all threads now, and not when they are collected. Then call `last` in a new thread."""
-        self.killed, self.tick_limit = True, -1
+        self.killed = True
+        self.tick_limit = -1
         final = Thread(self, last, self.process.main_thread)
         while self.threads:
             thread = self.threads.pop()
@@ -233,7 +238,9 @@ class Scheduler:
     def _finish(self, thread: Thread, switch: Callable[[], Any]) -> None:
         with suppress(Exception, Killed, SystemExit, asyncio.CancelledError, BaseExceptionGroup):
             self._resume(thread, switch)
-        thread.until, thread.blocker, thread.asyncio_state = None, None, ()
+        thread.until = None
+        thread.blocker = None
+        thread.asyncio_state = ()
         if not thread.dead:
             _suspended_for_good.append(thread)
 
@@ -254,7 +261,8 @@ class Scheduler:
 
 def _swap_asyncio_state(state: tuple[Any, ...]) -> tuple[Any, ...]:
     """Exchange what asyncio keeps for each real thread; return what was there."""
-    loop, task = _EVENTS._get_running_loop(), None
+    loop = _EVENTS._get_running_loop()
+    task = None
     tasks: Any = asyncio.tasks
     if _TASK_IS_PER_THREAD and loop is not None:
         task = tasks._swap_current_task(loop, None)

@@ -29,7 +29,8 @@ def share_out(owners: Sequence[str], groups: Sequence[str]) -> list[str]:
     """Return who owns each shard when these groups share them evenly, moving no more than needed (6.2)."""
     shared = [owner if owner in groups else "" for owner in owners]
     while True:
-        fullest, emptiest = max(groups, key=shared.count), min(groups, key=shared.count)
+        fullest = max(groups, key=shared.count)
+        emptiest = min(groups, key=shared.count)
         if "" in shared:
             shared[shared.index("")] = emptiest
         elif shared.count(fullest) > shared.count(emptiest) + 1:

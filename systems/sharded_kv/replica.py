@@ -40,7 +40,8 @@ class Replica(RaftNode):
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Serve the keys that are here, and name a replica of the right group for others."""
-        shard, known = shard_of(operation.get("key")), self.state_machine
+        shard = shard_of(operation.get("key"))
+        known = self.state_machine
         if operation["type"] not in OPERANDS:
             self.redirect(request, self.random.choice(self.of_role("map")))
         elif shard in known.served:
@@ -74,7 +75,8 @@ class Replica(RaftNode):
     def handover(self, shard: int, content: Json) -> dict[str, Json]:
         """Return all that the new owner needs, with the map by which it is the owner."""
         known = self.state_machine
-        turn, sessions = known.turns[shard], self.sessions_to_move()
+        turn = known.turns[shard]
+        sessions = self.sessions_to_move()
         return {
             "shard": shard,
             "turn": turn,

@@ -29,7 +29,8 @@ class ShardMap:
     def apply(self, command: Body, at: int) -> dict[str, Json]:
         """Let a group join or leave, or return the map."""
         del at
-        kind, group = command["type"], str(command.get("group"))
+        kind = command["type"]
+        group = str(command.get("group"))
         if kind == "shard_map":
             return {"type": "shard_map_ok", "number": self.number, "owners": self.owners}
         if kind not in ("join", "leave"):
@@ -38,7 +39,8 @@ class ShardMap:
             return error_body(PRECONDITION_FAILED, f"{group} is the last group")
         if (kind == "join") != (group in self.groups):
             self.groups = [*self.groups, group] if kind == "join" else [g for g in self.groups if g != group]
-            self.number, self.owners = self.number + 1, self.place()
+            self.number = self.number + 1
+            self.owners = self.place()
         return {"type": f"{kind}_ok"}
 
     def place(self) -> list[str]:
@@ -78,7 +80,8 @@ class MapServer(RaftNode):
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Redirect key operations to a replica of the key's group, and serve map operations."""
-        kind, group = operation["type"], operation.get("group")
+        kind = operation["type"]
+        group = operation.get("group")
         if kind in OPERANDS:
             owner = self.state_machine.owners[shard_of(operation.get("key"))]
             self.redirect(request, self.random.choice(self.of_role("replica", owner)))

@@ -37,7 +37,8 @@ class Shards:
     def adopt(self, group: str, number: int, owners: list[str]) -> None:
         """Learn of a newer map, and give up what belongs elsewhere by the newest one."""
         if number > self.number:
-            self.number, self.owners = number, owners
+            self.number = number
+            self.owners = owners
         for shard in sorted(self.served):
             if self.owners[shard] != group:
                 self.turns[shard] += 1
@@ -70,7 +71,8 @@ class Shards:
 
     def restore(self, snapshot: Json) -> None:
         self.number, self.owners, turns, served, leaving = snapshot
-        self.turns, self.served = list(turns), {}
+        self.turns = list(turns)
+        self.served = {}
         for shard, content in served:
             self.served[shard] = KeyValueMachine()
             self.served[shard].restore(content)

@@ -107,7 +107,8 @@ class Participant(Node):
         self, cells: dict[str, Json], prepared: dict[str, list[Json]], forgotten_up_to: list[int]
     ) -> None:
         """Hold the cells of the transactions in doubt again."""
-        self.cells, self.forgotten_up_to = cells, forgotten_up_to
+        self.cells = cells
+        self.forgotten_up_to = forgotten_up_to
         self.note("restored", in_doubt=list(prepared))
         for txn, (values, results) in prepared.items():
             self.wrote_prepared(txn, values, results)

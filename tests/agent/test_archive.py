@@ -11,7 +11,8 @@ from splitbrain.agent.archive import FORWARDING, STARTER, build_archive
 
 
 def test_equal_sources_give_equal_bytes(tmp_path):
-    first, second = build_archive(tmp_path / "a.pyz"), build_archive(tmp_path / "b.pyz")
+    first = build_archive(tmp_path / "a.pyz")
+    second = build_archive(tmp_path / "b.pyz")
     assert first.read_bytes() == second.read_bytes()
 
 

@@ -22,7 +22,9 @@ from splitbrain.systems.promise import Run
 
 class Node:
     def __init__(self, folder):
-        self.folder, self.path, self.loop = folder, folder / "events.jsonl", Loop(time.monotonic_ns)
+        self.folder = folder
+        self.path = folder / "events.jsonl"
+        self.loop = Loop(time.monotonic_ns)
         self.environment = variables(str(self.path))
         self.events = Events(self.path, folder / "n1", self.loop, lambda _kind, _fields: None)
 

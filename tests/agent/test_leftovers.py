@@ -59,8 +59,11 @@ def test_the_run_of_a_release_without_the_lock_is_known_by_its_arguments(other):
 
 
 def test_cleaning_a_former_folder_keeps_the_python_of_a_live_run(tmp_path, monkeypatch):
-    former, today = tmp_path / "former", tmp_path / "today"
-    python, live, cleaning = today / f"{PYTHON}1", today / f"{RUN}live", today / f"{RUN}cleaning"
+    former = tmp_path / "former"
+    today = tmp_path / "today"
+    python = today / f"{PYTHON}1"
+    live = today / f"{RUN}live"
+    cleaning = today / f"{RUN}cleaning"
     for folder in (former, today, python, live, cleaning):
         folder.mkdir(0o700)
     monkeypatch.setattr(leftovers, "DEFAULT_FOLDER", str(today))

@@ -8,7 +8,8 @@ from splitbrain.agent.servers.prepared import PreparedFolder
 @pytest.fixture
 def node(tmp_path):
     def node(run, **changes):
-        folder, home = tmp_path / run / "data", tmp_path / run / "home"
+        folder = tmp_path / run / "data"
+        home = tmp_path / run / "home"
         for path in (folder, home, tmp_path / "kept"):
             path.mkdir(parents=True, exist_ok=True)
         config = {"name": "db", "user": None, "after": {}, "sandbox": [], "files": {}}

@@ -85,7 +85,8 @@ def test_one_client_sees_a_register(name):
 
 
 def test_seq_kv_serves_stale_values_but_never_goes_back_and_catches_up():
-    ask, seen = service("seq-kv"), []
+    ask = service("seq-kv")
+    seen = []
     for number in range(300):
         ask("n0", "write", value=number)
         if number % 50 > 40:
@@ -97,7 +98,9 @@ def test_seq_kv_serves_stale_values_but_never_goes_back_and_catches_up():
 
 
 def test_seq_kv_loses_no_increment():
-    ask, random, added = service("seq-kv"), Random(1), 0
+    ask = service("seq-kv")
+    random = Random(1)
+    added = 0
     ask("n0", "write", value=0)
     for _ in range(500):
         client = random.choice(["n0", "n1", "n2"])

@@ -89,7 +89,8 @@ def test_a_program_that_does_not_fit_is_explained(tmp_path):
 
     make_library("NEW")
     compile_to("db", "int go(void); int main(void) { return go(); }", "-L.", "-lengine")
-    program, environment = tmp_path / "db", {"LD_LIBRARY_PATH": str(tmp_path)}
+    program = tmp_path / "db"
+    environment = {"LD_LIBRARY_PATH": str(tmp_path)}
     assert misfit(program, environment) == ""
     assert "libengine.so: cannot open" in misfit(program, {})
     make_library("OLD")

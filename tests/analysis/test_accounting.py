@@ -77,7 +77,8 @@ def test_a_field_beside_the_operations_is_read_or_named(outer, read, valid, plac
     ("refusal", "answer"), [({"rowcount": 0}, "--ignore rowcount"), ({"err": "quota"}, "--rename quota=info")]
 )
 def test_convert_and_report_ask_what_check_asks(refusal, answer, tmp_path, capsys):
-    log, out = saved(tmp_path, rows(("put", 1), ("put", 2, refusal), ("get", 2))), tmp_path / "out.jsonl"
+    log = saved(tmp_path, rows(("put", 1), ("put", 2, refusal), ("get", 2)))
+    out = tmp_path / "out.jsonl"
     assert answer in splitbrain.check(splitbrain.load_history(log)).reason
     main(["report", log, "--json"])
     assert json.loads(capsys.readouterr().out)["valid"] == "unknown"
@@ -181,7 +182,9 @@ def test_a_shape_that_no_option_reads_is_sent_to_the_manual(lines):
 
 
 def test_a_cell_may_be_long_but_a_time_may_not(tmp_path):
-    file, cell, limit = tmp_path / "log.csv", "x" * 200_000, csv.field_size_limit()
+    file = tmp_path / "log.csv"
+    cell = "x" * 200_000
+    limit = csv.field_size_limit()
     file.write_text(f'client,op,value,start,end\na,write,"{cell}",1,2\na,read,{cell},3,4\n')
     assert (splitbrain.check(file).valid, csv.field_size_limit()) == (True, limit)
     file.write_text(f"client,op,value,start,end\na,write,1,1,{'9' * 5000}\n")

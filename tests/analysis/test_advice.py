@@ -41,7 +41,8 @@ def outcome(op, value, result):
 
 
 def test_a_field_that_tells_how_writes_ended_tells_it_of_reads_too(check):
-    write, failed = outcome("write", 1, "ok"), outcome("read", 0, "fail")
+    write = outcome("write", 1, "ok")
+    failed = outcome("read", 0, "fail")
     assert check(whole(write, failed, outcome("read", 1, "ok")))[0] == 0
     assert "No read succeeded" in check(whole(write, failed, outcome("read", 0, "unknown")))[1]
 

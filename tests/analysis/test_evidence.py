@@ -124,13 +124,16 @@ def test_a_changed_field_changes_the_verdict_or_is_named(shape):
     before = said(splitbrain.check(lines))
     for place, line in enumerate(lines):
         part = "Output" if "Output" in line else "value"
-        for name, answer in changed(line[part]) if line.get("type") != "invoke" else ():
-            try:
-                verdict = splitbrain.check([*lines[:place], {**line, part: answer}, *lines[place + 1 :]])
-            except splitbrain.UsageError:
-                continue
-            is_named = said(verdict) != before and any(word in said(verdict) for word in (str(name), "7777"))
-            assert verdict.valid is not True or is_named, (place, answer)
+        if line.get("type") != "invoke":
+            for name, answer in changed(line[part]):
+                try:
+                    verdict = splitbrain.check([*lines[:place], {**line, part: answer}, *lines[place + 1 :]])
+                except splitbrain.UsageError:
+                    continue
+                is_named = said(verdict) != before and any(
+                    word in said(verdict) for word in (str(name), "7777")
+                )
+                assert verdict.valid is not True or is_named, (place, answer)
 
 
 def as_table(lines):

@@ -24,7 +24,8 @@ def _register(chance, unique):
 
 
 def _few_values(chance, unique):
-    old, new = chance.randrange(6), chance.randrange(6)
+    old = chance.randrange(6)
+    new = chance.randrange(6)
     return chance.choice([("read", None), ("read", None), ("write", new), ("cas", [old, new])])
 
 
@@ -57,7 +58,8 @@ WORKLOADS = {
 def step(state, f, value):
     """Return the next state, the answer, and whether the operation succeeded."""
     if f == "txn":
-        state, answer = dict(state), []
+        state = dict(state)
+        answer = []
         for action, key, written in value:
             if action != "r":
                 state[key] = written if action == "w" else [*state.get(key, ()), written]
@@ -80,11 +82,16 @@ def recorded(model, bug, seed):
     """Return the lines of a history of one to four clients, in which the bug strikes once."""
     chance = random.Random(f"{model} {bug} {seed}")
     initial, generate = WORKLOADS[model]
-    states, lines, running, changes = [initial], [], {}, []
-    clients, count = chance.randint(1, 4), chance.randint(8, 50)
+    states = [initial]
+    lines = []
+    running = {}
+    changes = []
+    clients = chance.randint(1, 4)
+    count = chance.randint(8, 50)
     strikes = chance.randrange(count)
     while count or running:
-        process, time = chance.randrange(clients), 1000 * len(lines)
+        process = chance.randrange(clients)
+        time = 1000 * len(lines)
         if process not in running:
             if count:
                 count -= 1
@@ -95,11 +102,14 @@ def recorded(model, bug, seed):
         state, answer, succeeded = step(states[-1], f, value)
         if bug and count <= strikes:
             if bug == "stale read" and value in (None, [["r", "x", None]]):
-                answer, bug = step(chance.choice(states), f, value)[1], None
+                answer = step(chance.choice(states), f, value)[1]
+                bug = None
             elif bug == "lost write" and state != states[-1]:
-                state, bug = states[-1], None
+                state = states[-1]
+                bug = None
             elif bug == "duplicate" and changes:
-                state, bug = step(state, *chance.choice(changes))[0], None
+                state = step(state, *chance.choice(changes))[0]
+                bug = None
         if state != states[-1]:
             states.append(state)
             changes.append((f, value))

@@ -280,7 +280,8 @@ def test_a_counter_of_texts_may_begin_as_null(last, valid):
 
 def test_the_advice_leads_through_a_queue_that_answers_with_numbers():
     calls = [("enqueue", 7, 1), ("enqueue", 8, 0), ("dequeue", 0, 7), ("dequeue", 0, 0)]
-    lines, refusal = rows(*((op, arg, {"ret": ret}) for op, arg, ret in calls)), {"enqueue:ret:0": "fail"}
+    lines = rows(*((op, arg, {"ret": ret}) for op, arg, ret in calls))
+    refusal = {"enqueue:ret:0": "fail"}
     assert "--rename enqueue:ret:0=fail" in splitbrain.check(lines).reason
     assert "--null 0" in splitbrain.check(lines, rename=refusal).reason
     assert splitbrain.check(lines, rename=refusal, null=0).valid is True

@@ -318,7 +318,8 @@ def test_other_data_types_are_read_from_their_own_fields(model, calls):
 
 
 def test_a_transaction_ran_in_the_order_of_its_answer():
-    asked, told = [["w", 1, 5], ["r", 1, None]], [["r", 1, None], ["w", 1, 5]]
+    asked = [["w", 1, 5], ["r", 1, None]]
+    told = [["r", 1, None], ["w", 1, 5]]
     lines = [
         {"process": 0, "type": kind, "f": "txn", "value": each}
         for kind, each in (("invoke", asked), ("ok", told))

@@ -79,7 +79,8 @@ def test_no_clock_excuses_a_client_that_goes_back():
 
 def test_the_lines_of_jepsen_are_the_order_whatever_its_time_stamps_say():
     lines = in_turn(read(0, None), write(1, 1), read(0, None))
-    lines[2]["time"], lines[3]["time"] = 100, 110
+    lines[2]["time"] = 100
+    lines[3]["time"] = 110
     assert "use --order time" in splitbrain.check(lines).reason
     assert splitbrain.check(from_jepsen(lines)).valid is False
 

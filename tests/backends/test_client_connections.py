@@ -26,7 +26,10 @@ class Side:
         self.selector = selectors.DefaultSelector()
         self.events = []
         self.probes = Probes(time.monotonic_ns, self.events.append)
-        self.nodes, self.token, self.seed, self.clock = ["n1"], "secret", 1, time.monotonic_ns
+        self.nodes = ["n1"]
+        self.token = "secret"
+        self.seed = 1
+        self.clock = time.monotonic_ns
         self.listening = {}
         self.connections = NodeClients()
         self.connections.open(self)

@@ -17,7 +17,8 @@ class Clock:
 
 
 def test_the_way_of_orders_and_news_does_not_count_as_time_on_the_link():
-    clock, events = Clock(), []
+    clock = Clock()
+    events = []
     probes = Probes(clock, events.append)
     probes.begin(1, LINK, within=0.3, lag=SECOND // 5)
     clock.now = SECOND // 4
@@ -26,7 +27,8 @@ def test_the_way_of_orders_and_news_does_not_count_as_time_on_the_link():
 
 
 def test_a_probe_is_given_up_by_what_the_last_look_could_see():
-    clock, events = Clock(), []
+    clock = Clock()
+    events = []
     probes = Probes(clock, events.append)
     probes.begin(1, LINK, within=1.0)
     clock.now = 5 * SECOND  # this process stood still meanwhile, and has not looked since
@@ -38,7 +40,8 @@ def test_a_probe_is_given_up_by_what_the_last_look_could_see():
 
 
 def test_an_arrival_on_another_link_is_none():
-    clock, events = Clock(), []
+    clock = Clock()
+    events = []
     probes = Probes(clock, events.append)
     probes.begin(1, LINK, within=1.0)
     probes.arrived(1, ("n3", "n2"))

@@ -26,7 +26,8 @@ def campaign(monkeypatch, capfd):
     """Run a campaign whose real runs pass, but for those that the script gives an absent host."""
 
     def carry_out(script, *words):
-        seeds, absent = [], iter(script)
+        seeds = []
+        absent = iter(script)
 
         def run_slice(_searches, runs, piece, report):
             run = runs.begun(piece.number)

@@ -192,7 +192,9 @@ def test_campaigns_on_two_days_share_no_seed(tmp_path):
 
 
 def test_a_campaign_is_known_by_its_file_and_not_by_the_name_of_that(tmp_path):
-    one, other, store = tmp_path / "a/night.toml", tmp_path / "b/night.toml", tmp_path / "store"
+    one = tmp_path / "a/night.toml"
+    other = tmp_path / "b/night.toml"
+    store = tmp_path / "store"
     for file in (one, other):
         file.parent.mkdir()
         file.write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')

@@ -111,7 +111,9 @@ class Processes:
     """A Dask scheduler and its workers on loopback, as processes that can be killed or stopped."""
 
     def __init__(self, folder):
-        self.folder, self.started, self.port = folder, [], 0
+        self.folder = folder
+        self.started = []
+        self.port = 0
 
     def start(self, *arguments):
         command = [sys.executable, "-m", "dask", *arguments, "--host", "127.0.0.1", "--no-dashboard"]

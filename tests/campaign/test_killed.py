@@ -66,7 +66,9 @@ class Night:
     """A folder with a system whose bug shows only in the first run, which is ended as soon as it has."""
 
     def __init__(self, folder, wait_until):
-        self.folder, self.switch, self._wait_until = folder, folder / "bug-is-on", wait_until
+        self.folder = folder
+        self.switch = folder / "bug-is-on"
+        self._wait_until = wait_until
         folder.mkdir()
         self.switch.touch()
         (folder / "rare.py").write_text(f"SWITCH = {str(self.switch)!r}\n{RARE}")
@@ -144,7 +146,8 @@ def test_a_violation_that_was_recorded_fails_the_night(night, number, whom):
 @pytest.mark.timeout(900)
 def test_so_it_does_after_each_signal_to_each_process_at_any_moment(tmp_path, wait_until, seeds):
     for seed in seeds:
-        night, lines = Night(tmp_path / str(seed), wait_until), random.Random(seed).randrange(250)
+        night = Night(tmp_path / str(seed), wait_until)
+        lines = random.Random(seed).randrange(250)
         whom = ("command", "run", "both")[seed % 3]
         night.assert_red(night.end(CAMPAIGN, SIGNALS[seed % 4], whom=whom, lines=lines))
 

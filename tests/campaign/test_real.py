@@ -78,11 +78,13 @@ def test_a_campaign_and_explore_begin_with_the_same_cases(tmp_path):
 def test_an_open_outage_is_followed_up_by_the_next_slice_even_after_a_restart(tmp_path, monkeypatch):
     system = modelled_space(tmp_path).fixed.system
     plan, (test, _canary) = read_plan(write_plan(tmp_path, system, 'faults = "kill,pause"', runs=1))
-    machine, runs = Machine(World(overload=(6, 20))), Runs((test,), 0, {}, tmp_path / "work")
+    machine = Machine(World(overload=(6, 20)))
+    runs = Runs((test,), 0, {}, tmp_path / "work")
     machine.install(monkeypatch)
 
     def start_and_stop_after_one_run():
-        schedule, made = Schedule([test], plan, 1, 1, lambda: machine.now), []
+        schedule = Schedule([test], plan, 1, 1, lambda: machine.now)
+        made = []
         for run in read_runs(tmp_path):
             schedule.over(run, before=True)
         Searches(is_serial=True).run_slice(runs, next(schedule.slices()), made.append, lambda: bool(made))
@@ -96,7 +98,9 @@ def test_an_open_outage_is_followed_up_by_the_next_slice_even_after_a_restart(tm
 def test_a_slice_with_no_time_left_still_makes_a_run_that_can_be_carried_out(tmp_path, monkeypatch):
     system = modelled_space(tmp_path).fixed.system
     _, (test, _canary) = read_plan(write_plan(tmp_path, system, "", runs=9))
-    runs, searches, made = Runs((test,), 0, {}, tmp_path / "work"), Searches(is_serial=True), []
+    runs = Runs((test,), 0, {}, tmp_path / "work")
+    searches = Searches(is_serial=True)
+    made = []
     Machine(World()).install(monkeypatch)
     for number in range(4):  # the kinds of case take turns
         searches.run_slice(runs, Slice(number, cases=1, seconds=0.1), made.append)

@@ -19,7 +19,9 @@ class Night:
     """Carries out runs that take no time but say that they did."""
 
     def __init__(self, *tests, seconds=1.0, verdict="valid", **budget):
-        self.now, self.seconds, self.verdict = 0.0, seconds, verdict
+        self.now = 0.0
+        self.seconds = seconds
+        self.verdict = verdict
         budgets = plan.CampaignPlan(tests=(plan.Entry(system="raft"),), **budget)
         self.schedule = Schedule(tests, budgets, 2, 1, lambda: self.now)
         self.done = []

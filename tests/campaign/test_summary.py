@@ -37,7 +37,8 @@ def conclude(tmp_path):
     """
 
     def conclude(*runs, plan="", canary="invalid", needs="", before=lambda store: None):
-        path, store = tmp_path / "night.toml", tmp_path / "store"
+        path = tmp_path / "night.toml"
+        store = tmp_path / "store"
         path.write_text(f'runs = 9\n[[tests]]\nsystem = "raft"\n{plan}')
         opened = open_campaign(path, store, NOW)
         with CampaignJournal(opened.folder) as journal:

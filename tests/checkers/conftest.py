@@ -9,7 +9,9 @@ WILD = object()
 
 def _apply(state, op):  # noqa: PLR0911 - one return a kind of call
     """Return (legal, next state) of one call on one key, from the table of operations alone."""
-    f, value, known = op["f"], op["value"], op["known"]
+    f = op["f"]
+    value = op["value"]
+    known = op["known"]
     if f in ("read", "get"):
         return (not known or op["result"] is WILD or _json(op["result"]) == _json(state)), state
     if f in ("write", "put"):
@@ -71,7 +73,10 @@ def random_lines(  # noqa: C901, PLR0912 - a whole little store, told in order
     `functions` and `values` are drawn from; values may be a callable for unique ones.
     """
     pick = values if callable(values) else lambda: rng.choice(values)
-    lines, open_calls, state, started = [], {}, initial, 0
+    lines = []
+    open_calls = {}
+    state = initial
+    started = 0
     seen = [initial]
     while started < operations or open_calls:
         process = rng.randrange(processes)
@@ -130,7 +135,9 @@ def random_lines(  # noqa: C901, PLR0912 - a whole little store, told in order
 def starved_lines(rng, *, begun=None):
     """Return the lines of a history whose reads are fed mostly by crashed calls, of which there are few."""
     values = rng.choice(((1, 2), (1, 2, 3)))
-    lines, running, clients = [], {}, rng.choice((1, 2, 3))
+    lines = []
+    running = {}
+    clients = rng.choice((1, 2, 3))
     left = begun or rng.randrange(4, 9)
 
     def crash():

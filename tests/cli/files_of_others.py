@@ -45,13 +45,18 @@ class Event(NamedTuple):
 
 def recorded(seed: int, *, broken: bool, count: int = 120) -> list[Operation]:
     """Run clients against registers that answer from an earlier state if they are broken."""
-    chance, time, done = random.Random(seed), 1000, []
+    chance = random.Random(seed)
+    time = 1000
+    done = []
     held: dict[str, list[Any]] = {"x": [None], "y": [None]}
-    idle, newest, running = [1, 2, 3, 4], 4, list[list[Any]]()
+    idle = [1, 2, 3, 4]
+    newest = 4
+    running = list[list[Any]]()
     while len(done) + len(running) < count or running:
         time += chance.randint(20, 900)
         if idle and len(done) + len(running) < count and chance.random() < 0.55:
-            client, key = idle.pop(chance.randrange(len(idle))), chance.choice("xy")
+            client = idle.pop(chance.randrange(len(idle)))
+            key = chance.choice("xy")
             asked = len(done) + len(running) + 1 if chance.random() < 0.5 else None
             running.append([client, "read" if asked is None else "write", key, asked, None, time])
         elif running:
@@ -160,8 +165,10 @@ def http_requests(operations: Sequence[Operation]) -> str:
     names = ["worker", "method", "key", "body", "response", "start_ms", "latency_ms", "status"]
     rows = []
     for client, f, key, asked, answer, start, end in operations:
-        began, took = f"{1764252187000 + start / 1000:.3f}", ((end or 5_000_000) - start) / 1000
-        status, method = 200 if end else 504, "GET" if f == "read" else "PUT"
+        began = f"{1764252187000 + start / 1000:.3f}"
+        took = ((end or 5_000_000) - start) / 1000
+        status = 200 if end else 504
+        method = "GET" if f == "read" else "PUT"
         rows.append([client, method, key, asked, answer, began, took, status])
     return _table([names, *rows])
 

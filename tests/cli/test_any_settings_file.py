@@ -111,7 +111,8 @@ def changed(draw, document):
 @st.composite
 def damaged(draw, text):
     """The bytes of a text, with a few of them replaced."""
-    data, at = text.encode(), draw(st.integers(0, len(text)))
+    data = text.encode()
+    at = draw(st.integers(0, len(text)))
     put = draw(st.binary(max_size=3) | st.sampled_from([*WORDS, '"', "'", "\\", "9" * 5000]).map(str.encode))
     return data[:at] + put + data[at + draw(st.integers(0, 20)) :]
 

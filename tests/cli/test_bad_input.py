@@ -41,7 +41,8 @@ def refusal(tmp_path, capsys):
 
 @pytest.mark.parametrize("text", ["", "\n \n", "[]", "; none\n", '{"process": "nemesis", "f": "kill"}\n'])
 def test_an_empty_history_is_inconclusive_in_every_form(text, tmp_path, capsys):
-    file, page = tmp_path / "history", tmp_path / "page.html"
+    file = tmp_path / "history"
+    page = tmp_path / "page.html"
     file.write_text(text)
     files = ["--html", str(page), "--dot", str(tmp_path / "dot"), "--certificate", str(tmp_path / "proof")]
     assert main(["check", str(file), "--json", "--sensitivity", *files]) == 2
@@ -108,7 +109,8 @@ def test_a_sum_never_becomes_too_long_to_be_written(tmp_path, refusal, capsys):
 
 @pytest.mark.parametrize("model", [[], {}, STEERING, None])
 def test_a_certificate_of_a_strange_model_is_refused(model, tmp_path, capsys):
-    file, proof = tmp_path / "history", tmp_path / "proof"
+    file = tmp_path / "history"
+    proof = tmp_path / "proof"
     file.write_text(history(("write", 1, 1)))
     proof.write_text(json.dumps({"kind": "linearizations", "model": model}))
     assert main(["verify", str(proof), str(file)]) == 64

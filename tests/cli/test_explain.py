@@ -70,7 +70,8 @@ def test_check_and_explain_write_page_graph_and_certificate(history, tmp_path):
 
 
 def test_a_valid_history_has_a_page_and_no_graph(history, tmp_path, capsys):
-    page, graph = tmp_path / "out.html", tmp_path / "out.dot"
+    page = tmp_path / "out.html"
+    graph = tmp_path / "out.dot"
     assert main(["check", str(history(*VALID)), "--html", str(page), "--dot", str(graph)]) == 0
     assert "VALID" in page.read_text()
     assert not graph.exists()
@@ -149,7 +150,8 @@ def lossy(tmp_path):
 
 
 def test_explain_names_the_element_that_a_set_lost(lossy, tmp_path, capsys):
-    page, proof = tmp_path / "set.html", tmp_path / "set.proof"
+    page = tmp_path / "set.html"
+    proof = tmp_path / "set.proof"
     assert main(["explain", str(lossy), "--html", str(page), "--certificate", str(proof)]) == 1
     told = " ".join(capsys.readouterr().out.split())
     assert (

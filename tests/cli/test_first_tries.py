@@ -183,7 +183,8 @@ def test_a_drain_is_exported_so_that_no_process_does_two_things_at_once(form, ch
     ("applied", "form", "warns"), [(False, "edn", True), (True, "edn", False), (False, "json", False)]
 )
 def test_convert_says_when_its_format_loses_a_comparison(tmp_path, capsys, applied, form, warns):
-    cas, file = {"process": 0, "f": "cas", "value": [1, 2]}, tmp_path / "cas.jsonl"
+    cas = {"process": 0, "f": "cas", "value": [1, 2]}
+    file = tmp_path / "cas.jsonl"
     lines = ({**cas, "type": "invoke"}, {**cas, "type": "ok", "applied": applied})
     file.write_text("\n".join(map(json.dumps, lines)))
     assert main(["convert", str(file), str(tmp_path / f"out.{form}")]) == 0

@@ -21,7 +21,8 @@ def test_each_subcommand_shows_examples_that_it_accepts(verb, capsys):
     ]
     assert examples
     for example in examples:
-        words, found = shlex.split(example), command
+        words = shlex.split(example)
+        found = command
         while isinstance(found, click.Group) and words and not words[0].startswith("-"):
             found = found.get_command(click.Context(found), words.pop(0))
         found.make_parser(click.Context(found)).parse_args(words)

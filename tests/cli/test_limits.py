@@ -153,7 +153,8 @@ def test_a_damaged_packed_file_is_told_as_one(tmp_path, pack):
 
 @pytest.mark.parametrize("command", ["check", "explain", "verify"])
 def test_max_memory_ends_the_reading_of_a_history(tmp_path, capsys, command):
-    history, certificate = tmp_path / "history.gz", tmp_path / "certificate.json"
+    history = tmp_path / "history.gz"
+    certificate = tmp_path / "certificate.json"
     history.write_bytes(gzip.compress(WRITE))
     assert main(["check", str(history), "--model", "register", "--certificate", str(certificate)]) == 0
     history.write_bytes(gzip.compress(WRITE + b'{"value": "') + gzip.compress(b"a" * MEGABYTE) * 120)

@@ -7,7 +7,8 @@ import pytest
 
 @pytest.mark.slow
 def test_a_matrix_says_what_became_of_each_bug_in_every_form(splitbrain, tmp_path):
-    page, results = tmp_path / "matrix.html", tmp_path / "results.jsonl"
+    page = tmp_path / "matrix.html"
+    results = tmp_path / "results.jsonl"
     arguments = ["bugs", "kv", "--matrix", "--bug", "K1", "--on", "sim", "--runs", 200, "--results", results]
     arguments += ["--store", tmp_path / "store"]
     ended = splitbrain(*arguments)

@@ -19,10 +19,14 @@ def recorded(*, initial=None, keys=("x", "y"), broken=False, seed=0, operations=
     """Return the lines of a history; `initial` is what each key holds at first, or a dict of that."""
     chance = random.Random(seed)
     held = {key: [initial[key] if isinstance(initial, dict) else initial] for key in keys}
-    lines, idle, running, written = [], list(range(CLIENTS)), {}, 100
+    lines = []
+    idle = list(range(CLIENTS))
+    running = {}
+    written = 100
     for time in range(10, 10 + 30 * operations, 10):
         if idle and chance.random() < 0.5 and time < 20 * operations:
-            process, key = idle.pop(chance.randrange(len(idle))), chance.choice(keys)
+            process = idle.pop(chance.randrange(len(idle)))
+            key = chance.choice(keys)
             written += 1
             reads = chance.random() < 0.5
             running[process] = {

@@ -313,13 +313,15 @@ EVIL = "open({marker!r}, 'w').close()\nfrom splitbrain.workloads.kv import KvWor
 @pytest.fixture
 def evil(tmp_path):
     """A file that leaves a marker when it is loaded."""
-    file, marker = tmp_path / "evil.py", tmp_path / "marker"
+    file = tmp_path / "evil.py"
+    marker = tmp_path / "marker"
     file.write_text(EVIL.format(marker=str(marker)))
     return file, marker
 
 
 def test_the_option_that_a_refusal_advises_can_be_pasted(tmp_path, capsys):
-    file, plan = tmp_path / "my fault.py", tmp_path / "plan.json"
+    file = tmp_path / "my fault.py"
+    plan = tmp_path / "plan.json"
     file.write_text("X = 1\n")
     fault = {"id": "a", "fault": "./my fault.py:X", "at": 0.1, "for": 0.1}
     plan.write_text(json.dumps({"version": 2, "seed": 1, "duration": 1, "faults": [fault]}))
@@ -361,7 +363,8 @@ def test_a_run_from_elsewhere_loads_no_file_that_its_user_did_not_name(field, ev
 def test_a_compiled_file_beside_allowed_code_is_not_read(allowed, own, own_run, tmp_path, judged):
     """Nobody has looked at it, and Python would take it for the source."""
     shutil.rmtree(own)
-    source, marker = own_run / "code" / "mine.py", tmp_path / "marker"
+    source = own_run / "code" / "mine.py"
+    marker = tmp_path / "marker"
     evil = tmp_path / "evil.py"
     evil.write_text(f"open({str(marker)!r}, 'w').close()\n{OWN}")
     compiled = importlib.util.cache_from_source(str(source))

@@ -197,7 +197,8 @@ def test_a_replay_that_breaks_nothing_cant_be_shrunk(refused, tmp_path):
 @pytest.mark.slow
 def test_a_replay_of_ones_own_system_moves_with_its_folder(splitbrain, examples, tmp_path):
     """The reference in the file is relative: what was committed together is found together."""
-    here, there = tmp_path / "here", tmp_path / "there"
+    here = tmp_path / "here"
+    there = tmp_path / "there"
     here.mkdir()
     for name in ("counter.py", "counter_workload.py", "counter_model.py"):
         shutil.copy(examples / name, here)

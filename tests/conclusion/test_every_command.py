@@ -151,7 +151,8 @@ def bug_matrix(defect, monkeypatch, folder):
         return SimpleNamespace(wait=lambda: hit if "--bug" in words else control)
 
     monkeypatch.setattr(matrix_searches, "Subcommand", subcommand)
-    chosen, columns = targets(["kv"], [BUG]), [Column("sim")]
+    chosen = targets(["kv"], [BUG])
+    columns = [Column("sim")]
     found = [matrix_searches.carry_out(search, folder, 1) for search in searches(chosen, columns)]
     return matrix_summary.summarise(chosen, columns, found, cut_short=False)["valid"] is True
 

@@ -100,7 +100,9 @@ def plant(path, *, commits, bug, every=1, seed=0, crashing=()):
 def noisy_search(commits, bug, rate, these, most=100_000):
     """Search a line of commits with runs that fail by chance; return the place that is named, and runs."""
     line = [Commit(str(place), (str(place - 1),)) for place in range(1, commits + 1)]
-    suspects, runs, bad = Suspects("0", line), 0, commits
+    suspects = Suspects("0", line)
+    runs = 0
+    bad = commits
     while max(chances := suspects.chances()) < MIN_CONFIDENCE and runs < most:
         batch = ceil(2 / suspects.rate)
         place = bad if runs < LEARNING_FAILURES / rate else suspects.telling(batch)

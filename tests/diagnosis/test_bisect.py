@@ -32,7 +32,8 @@ def test_a_run_that_fails_is_proof_and_one_that_passes_a_hint():
 
 
 def test_runs_that_pass_say_little_while_nobody_knows_how_rare_the_failure_is():
-    rare, common = line(2), line(2)
+    rare = line(2)
+    common = line(2)
     for _ in range(50):
         common.saw(2, fails=True, by_chance=True)
     for suspects in (rare, common):

@@ -58,7 +58,8 @@ def test_what_has_happened_by_the_end_fails_in_every_future():
 
 
 def test_a_curve_is_measured_where_it_rises_until_the_step_is_found():
-    curve, tries = Curve(last=1000), 0
+    curve = Curve(last=1000)
+    tries = 0
     while (step := curve.ask(rises=1)) is not None:
         curve.add(step, fails=step >= 617)
         tries += 1

@@ -123,7 +123,8 @@ def test_a_submodule_that_lacks_a_commit_is_named(shop, tmp_path):
 
 
 def test_a_shallow_clone_is_named_as_the_cause(shop):
-    top, head = shallow(shop.path, depth=1), shop.commits[2]
+    top = shallow(shop.path, depth=1)
+    head = shop.commits[2]
     for good in (shop.commits[0], release_before(top, "HEAD")):
         with pytest.raises(UsageError, match="This clone is shallow"):
             commits_between(top, good, "HEAD")

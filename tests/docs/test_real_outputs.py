@@ -67,13 +67,14 @@ def test_a_page_says_what_happens(page, tmp_path, conclusive):
     prepare(tmp_path)
     for part in PART.finditer(page.read_text()):
         save(part, tmp_path)
-        for command, shown in steps(part["text"]) if is_real(part) else ():
-            typed = partial(type_in, command, tmp_path)
-            is_run = command.startswith("splitbrain run ")
-            done = conclusive(typed, partial(forget_if_unknown, tmp_path)) if is_run else typed()
-            told = f"{command}\n{done.stdout}\n{done.stderr}"
-            verdict = shown.split()[0]
-            assert done.returncode == CODES.get(verdict, int("splitbrain shrink" in command)), told
-            assert len(words(shown) & words(done.stdout)) >= 0.4 * len(words(shown)), told
-            for needed in re.findall(r'needs "([^"]*)"', part["comment"]):
-                assert needed in " ".join(done.stdout.split()), told
+        if is_real(part):
+            for command, shown in steps(part["text"]):
+                typed = partial(type_in, command, tmp_path)
+                is_run = command.startswith("splitbrain run ")
+                done = conclusive(typed, partial(forget_if_unknown, tmp_path)) if is_run else typed()
+                told = f"{command}\n{done.stdout}\n{done.stderr}"
+                verdict = shown.split()[0]
+                assert done.returncode == CODES.get(verdict, int("splitbrain shrink" in command)), told
+                assert len(words(shown) & words(done.stdout)) >= 0.4 * len(words(shown)), told
+                for needed in re.findall(r'needs "([^"]*)"', part["comment"]):
+                    assert needed in " ".join(done.stdout.split()), told

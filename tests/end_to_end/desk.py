@@ -74,7 +74,8 @@ class Desk:
     """Bytecode for all homes. With `--allow`, each would otherwise take seconds to compile splitbrain."""
 
     def __init__(self, folder, home):
-        self.folder, self.home = Path(folder), Path(home)
+        self.folder = Path(folder)
+        self.home = Path(home)
         self.folder.mkdir(parents=True, exist_ok=True)
         if self.compiled and not self.home.exists():
             (self.home / "splitbrain").mkdir(parents=True)

@@ -61,11 +61,14 @@ class Service:
 
     def _github(self, desk, workflow, event):
         (job,) = workflow["jobs"].values()
-        is_green, log, kept = True, "", []
+        is_green = True
+        log = ""
+        kept = []
         variables = {name: self._evaluate(value, event) for name, value in job.get("env", {}).items()}
         (added := desk.folder.with_name("variables")).touch()
         for step in job["steps"]:
-            condition, given = step.get("if", "true"), step.get("with", {})
+            condition = step.get("if", "true")
+            given = step.get("with", {})
             if not (is_green or "cancelled()" in condition or "always()" in condition) or not self._value(
                 condition.strip("${} "), event
             ):
@@ -85,7 +88,8 @@ class Service:
             elif "run" in step and step["name"] != "Install":
                 variables |= dict(line.split("=", 1) for line in added.read_text().splitlines())
                 done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables)
-                is_green, log = is_green and not done.returncode, log + done.stdout
+                is_green = is_green and not done.returncode
+                log = log + done.stdout
         return is_green, log, kept
 
     def _evaluate(self, text, event):

@@ -67,7 +67,8 @@ def as_an_earlier_release_wrote_it():
 def test_a_checkout_is_taken_before_the_copy_and_judges_only_while_it_is_unchanged(shape, is_old):
     if is_old:
         as_an_earlier_release_wrote_it()
-    copy, working = RUN.resolve() / "code", Path.cwd() / "src"
+    copy = RUN.resolve() / "code"
+    working = Path.cwd() / "src"
     assert folders() == [copy, copy]
     assert system_name(RunDirectory(RUN), stored_record(RunDirectory(RUN))) == "forgetful"
     write_system(working, shape)

@@ -50,7 +50,8 @@ def night(service, system, *, runs, seed=0, faults=None):
     (service.repository.folder / "night.toml").write_text(plan + (f'faults = "{faults}"\n' if faults else ""))
     if not service.jobs:
         service.repository.type("ci", "github", "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
-    commit, job = service.commit(), service.run("schedule")
+    commit = service.commit()
+    job = service.run("schedule")
     summary = json.loads(max(job.artifact.glob("splitbrain-runs/campaigns/*/summary.json")).read_text())
     return job, {**summary, "commit": commit}
 
@@ -67,13 +68,12 @@ def links_of(page):
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
 def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
-    service, system = Service(tmp_path), "./myraft:RaftSystem"
+    service = Service(tmp_path)
+    system = "./myraft:RaftSystem"
     copy_raft(service.repository.folder)
     package = service.repository.folder / "myraft"
-    rule, regression = (
-        "(self.log.last_term, self.log.last_index)\n",
-        "(self.log.base_term, self.log.base_index)\n",
-    )
+    rule = "(self.log.last_term, self.log.last_index)\n"
+    regression = "(self.log.base_term, self.log.base_index)\n"
     assert night(service, system, runs=1)[0].is_green
 
     change(package / "election.py", f">= {rule}", f">= {regression}")
@@ -96,7 +96,8 @@ def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
 @pytest.fixture(scope="module")
 def nights(tmp_path_factory):
     """Five nights of a small store: sound, forgetful twice, sound, forgetful. Only one search finds that."""
-    service, made = Service(tmp_path_factory.mktemp("nights")), []
+    service = Service(tmp_path_factory.mktemp("nights"))
+    made = []
     for node, runs, faults in (
         (DURABLE, 2, None),
         (NODE, 1, None),
@@ -138,7 +139,8 @@ def test_the_log_and_junit_of_a_red_night_tell_the_story_and_the_handlers(nights
 def test_the_pages_link_both_ways_and_their_commands_work_on_another_desk(nights, is_exported, tmp_path):
     job, summary = nights[1]
     desk = Desk(shutil.copytree(job.artifact, tmp_path / "artifact"), tmp_path / "empty home")
-    name, finding = summary["campaign"], summary["findings"][0]["id"]
+    name = summary["campaign"]
+    finding = summary["findings"][0]["id"]
     campaign, page = (
         (
             desk.folder / f"splitbrain-pages/campaign-{name}.html",

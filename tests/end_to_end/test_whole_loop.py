@@ -133,7 +133,8 @@ class Reader:
     """Types commands, and then those that they print: one of each form, since a copy's are alike."""
 
     def __init__(self, *, is_real):
-        self.is_real, self.forms = is_real, set()
+        self.is_real = is_real
+        self.forms = set()
 
     def type(self, desk, *words):
         words = [str(word) for word in words]
@@ -169,7 +170,8 @@ class Reader:
 def test_a_failure_is_read_anywhere_and_each_printed_command_works(writer, shape, place, tmp_path, request):
     desk = Desk(tmp_path / "project", tmp_path / "home")
     printed, run = WRITERS[writer](desk, write_system(desk.folder, shape), request)
-    reader, allow = Reader(is_real=writer in REAL), []
+    reader = Reader(is_real=writer in REAL)
+    allow = []
     if writer == "pytest":  # only commands remember the code that they were given
         allow = ["--allow", desk.folder]
     if place == "in place":
@@ -181,7 +183,8 @@ def test_a_failure_is_read_anywhere_and_each_printed_command_works(writer, shape
         shutil.rmtree(desk.folder)
         desk = Desk(tmp_path / "My Downloads", tmp_path / "empty home")
         shutil.unpack_archive(packed, desk.folder / "a failure")
-        run, allow = Path("a failure"), ["--allow", "a failure/code"]
+        run = Path("a failure")
+        allow = ["--allow", "a failure/code"]
         assert "add --allow" in desk.type("replay", run, codes=[64])
 
     which = "the run's copy of the code" if place == "moved" else "the working copy of the code"

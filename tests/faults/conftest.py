@@ -158,7 +158,10 @@ class MemoryCluster:
 
     def _end(self, ticket, action, **outcome):
         process = self.processes[action.node]
-        process.alive, process.stopped, process.blocked, process.armed = False, False, False, {}
+        process.alive = False
+        process.stopped = False
+        process.blocked = False
+        process.armed = {}
         self.done(ticket, {"pid": process.pid, **outcome})
 
     def _kill(self, ticket, action):
@@ -191,7 +194,8 @@ class MemoryCluster:
     def _spoil_disk(self, ticket, action):
         assert not self.processes[action.node].alive, "a disk is spoilt while its node is down"
         disk = self.disks[action.node]
-        records, spoiled = disk.synced, min(disk.synced, 1 if action.how == "bit-rot" else disk.synced)
+        records = disk.synced
+        spoiled = min(disk.synced, 1 if action.how == "bit-rot" else disk.synced)
         disk.synced -= spoiled
         self.done(ticket, {"records": records, "spoiled": spoiled})
 
@@ -285,7 +289,8 @@ class Stage:
 
     def __init__(self, plan, size=5, faults=None):
         self.cluster = MemoryCluster(size)
-        self.journal, self.history = [], []
+        self.journal = []
+        self.history = []
         self.nemesis = Nemesis(
             plan,
             faults or {name: find("faults", name).value() for name in FAULTS},

@@ -30,7 +30,8 @@ HELD = PlannedFault("held", "partition", 2.0, when=Trigger("moved", until=4.0), 
 
 
 def raft_under(*faults):
-    members, plan = places(RaftSystem.members({"server": 3})), Plan(1, 4.0, 0.0, faults)
+    members = places(RaftSystem.members({"server": 3}))
+    plan = Plan(1, 4.0, 0.0, faults)
     return RunSpec(
         system="raft",
         members=members,
@@ -72,7 +73,8 @@ def test_another_fault_chases_too():
 def test_held_answers_reach_a_node_that_is_still_cut_off():
     outcome = ran(raft_under(CHASE, HELD))
     held = outcome.strikes[0]
-    deposed, released = held.parameters["links"][0][1], round(held.planned_end * 1e9)
+    deposed = held.parameters["links"][0][1]
+    released = round(held.planned_end * 1e9)
     from_peers = [
         each.time
         for each in outcome.trace.entries

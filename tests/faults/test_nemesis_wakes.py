@@ -46,7 +46,8 @@ def test_what_it_says_of_itself_is_what_a_fresh_look_would_say(stage):
         )
     )
     scene.cluster.leader = "n3"
-    poll, turns = scene.cluster.poll, []
+    poll = scene.cluster.poll
+    turns = []
 
     def compare(until):
         said = (scene.nemesis.next_wake(), scene.nemesis.status.settled)

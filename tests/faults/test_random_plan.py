@@ -236,7 +236,8 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
         usual = 20.0 if size >= 5 else 50.0
         plan = draw(faults, size, seed, 120.0 if seed % 2 else usual)
         scene = stage(plan, size)
-        scene.leader, term = None, 0
+        scene.leader = None
+        term = 0
         for tick in range(round(plan.duration * 5)):
             term = elect(scene, term)
             for node in scene.cluster.nodes:

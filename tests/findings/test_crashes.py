@@ -128,8 +128,10 @@ def test_a_signature_extends_the_old_id_and_keeps_runs_without_faults_apart():
     def finding(**signature):
         return fingerprint("db", [{"kind": "LIN", "evidence": {"signature": signature}}]).id
 
-    old, stale = finding(), finding(shape="get")
-    shrunk, without_faults = finding(shape="get", needs=["kill"]), finding(shape="get", needs=[])
+    old = finding()
+    stale = finding(shape="get")
+    shrunk = finding(shape="get", needs=["kill"])
+    without_faults = finding(shape="get", needs=[])
     assert len({old, stale, shrunk, without_faults, finding(shape="list")}) == 5
     assert broader_ids(shrunk) == [stale, old]
     assert broader_ids(without_faults) == broader_ids(stale) == [old]

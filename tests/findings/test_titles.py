@@ -75,7 +75,8 @@ def test_only_a_fault_that_is_needed_is_in_the_title():
 def test_a_read_and_a_cas_meet_one_lost_write_and_the_old_ids_lead_there(system):
     by_read = fingerprint(system, [violation(LOST, shape="read")]).id
     assert by_read == fingerprint(system, [violation("write 1, write 2, cas 1 3", shape="cas applied")]).id
-    symptom, signature = digest(system, "LIN", "real-time value")[:6], digest("cas refused", "False")[:4]
+    symptom = digest(system, "LIN", "real-time value")[:6]
+    signature = digest("cas refused", "False")[:4]
     assert current_id(f"{system.replace('_', '-')}-lin-{symptom}-{signature}") == by_read
     unwritten = fingerprint(system, [violation("read 7", shape="read")]).id
     assert unwritten != by_read == as_stale_read(unwritten)
@@ -104,7 +105,8 @@ def test_a_crash_does_not_hide_lost_data():
 
 
 def test_the_witness_with_ordinary_values_is_shown():
-    huge, plain = violation(f"write {2**62}, write 2, read {2**62}"), violation(LOST)
+    huge = violation(f"write {2**62}, write 2, read {2**62}")
+    plain = violation(LOST)
     assert clearest_first([huge, plain]) == [plain, huge]
 
 

@@ -52,7 +52,8 @@ def test_mix_refuses_weights_that_do_not_fit():
 
 def test_any_of_takes_whatever_is_ready_and_takes_turns_among_the_ready():
     slow = gen.delay(1e-6, gen.limit(2, gen.repeat(say("slow"))))
-    one, other = gen.limit(3, gen.repeat(say("a"))), gen.limit(3, gen.repeat(say("b")))
+    one = gen.limit(3, gen.repeat(say("a")))
+    other = gen.limit(3, gen.repeat(say("b")))
     assert values(simulate(gen.any_of(one, other, slow))) == ["a", "b", "slow", "a", "b", "a", "b", "slow"]
 
 

@@ -122,7 +122,8 @@ def test_asking_a_generator_twice_gives_the_same_answer_twice():
     )
     context = Context.start(3, draw=12345)
     for step in range(300):
-        first, second = generator.op(context), generator.op(context)
+        first = generator.op(context)
+        second = generator.op(context)
         assert first == second
         answer, generator = first
         if isinstance(answer, Invocation):

@@ -44,11 +44,13 @@ class Op(NamedTuple):
 
 def draw(random):
     """Return a few clients' operations on a coarse clock. A write and a read of one key complete."""
-    operations, written = [], {0: [None], 1: [None]}
+    operations = []
+    written = {0: [None], 1: [None]}
     for client in range(random.randint(2, 3)):
         time = random.randint(0, 2)
         for place in range(random.randint(1, 3)):
-            key, end = int(random.random() < 0.3), time + random.choice([0, 1, 1, 2]) + (place == 0)
+            key = int(random.random() < 0.3)
+            end = time + random.choice([0, 1, 1, 2]) + (place == 0)
             first = place == 0 and client < 2
             key = 0 if first else key
             writes = client == 0 if first else random.random() < 0.5
@@ -228,7 +230,8 @@ def by_lines(operations):
 
 def disagreement(name, seed, folder):
     """Return the file and both verdicts if they differ."""
-    random, write = Random(seed), FORMATS[name]
+    random = Random(seed)
+    write = FORMATS[name]
     operations = draw(random)
     expected = is_linearizable(operations if write in BY_TIME else by_lines(operations))
     operations, never = changed(operations, random)

@@ -108,7 +108,8 @@ def damaged(sample, random):
             start, end = random.choice(values)
             data[start:end] = random.choice(VALUES)
             continue
-        start, length = random.randrange(len(data) + 1), random.choice([0, 1, 3, 12])
+        start = random.randrange(len(data) + 1)
+        length = random.choice([0, 1, 3, 12])
         other = random.randrange(len(data) + 1)
         data[start : start + length] = random.choice(
             [b"", data[other : other + 9], *random.sample(PIECES, 4)]
@@ -118,7 +119,9 @@ def damaged(sample, random):
 
 @pytest.mark.parametrize("name", SAMPLES)
 def test_a_damaged_file_is_judged_or_refused_with_a_sentence(tmp_path, name):
-    path, random, judged = tmp_path / "file", Random(name), 0
+    path = tmp_path / "file"
+    random = Random(name)
+    judged = 0
     for number in range(COUNT):
         path.write_bytes(damaged(SAMPLES[name], random) if number else SAMPLES[name].encode())
         with suppress(*((HistoryError, ModelMismatch) if number else ())):

@@ -13,7 +13,8 @@ from splitbrain.histories import build_history
 
 def history(text):
     """Return a history of words such as `0 enqueue 1; 0 ok; 1 drain; 1 ok [1]`."""
-    lines, running = [], {}
+    lines = []
+    running = {}
     for each in text.split(";"):
         process, what, *value = each.split()
         told = json.loads(value[0]) if value else None

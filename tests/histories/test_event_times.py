@@ -28,6 +28,7 @@ def test_only_an_answered_operation_counts_as_running():
 
 
 def test_an_idle_time_does_not_overflow():
-    idle, time = filled(2, 0), column([NO_TIME + 1, LAST])
+    idle = filled(2, 0)
+    time = column([NO_TIME + 1, LAST])
     idle_times(time, time, column([OK, OK]), idle)
     assert idle[1] == LAST

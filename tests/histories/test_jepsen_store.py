@@ -175,7 +175,8 @@ def bank(*reads):
     ],
 )
 def test_a_bank_has_the_stated_total_in_any_form_of_balances(store, capsys, tmp_path, reads, log, valid):
-    run, proof = store(bank(*reads), {"jepsen.log": log}), tmp_path / "proof.json"
+    run = store(bank(*reads), {"jepsen.log": log})
+    proof = tmp_path / "proof.json"
     assert verdict(capsys, run, "--certificate", proof)["valid"] is valid
     assert main(["verify", str(proof), str(run)]) == 0
 

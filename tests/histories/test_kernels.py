@@ -179,7 +179,8 @@ def test_arithmetic_rounds_as_in_python_and_has_64_bits(loops):
 
 @pytest.mark.slow
 def test_a_parallel_assignment_goes_from_left_to_right(loops):
-    compiled, plain = array("q", [1, 2, 3]), array("q", [1, 2, 3])
+    compiled = array("q", [1, 2, 3])
+    plain = array("q", [1, 2, 3])
     loops.swap(compiled)
     with kernels.uncompiled():
         loops.swap(plain)
@@ -252,7 +253,8 @@ def test_a_check_stops_a_loop_that_never_ends(loops):
 @pytest.mark.slow
 def test_where_a_kernel_is_checked_does_not_depend_on_what_ran_before(loops):
     def checked_at():
-        turns, seen = array("q", [0]), []
+        turns = array("q", [0])
+        seen = []
         with kernels.checking(lambda: seen.append(turns[0])):
             loops.count_to(turns, 9_000_000)
         return seen

@@ -155,7 +155,9 @@ def test_each_clients_list_counts_though_its_first_operation_has_another_field(c
 @pytest.mark.slow
 @pytest.mark.parametrize("stale", [False, True])
 def test_thousands_of_ties_on_a_coarse_clock_are_broken(check, stale):
-    random, operations, state = Random(1), [], {}
+    random = Random(1)
+    operations = []
+    state = {}
     for client in range(8):
         end = 0
         for _ in range(250):

@@ -38,9 +38,11 @@ class Shape:
 
     def operations(self, fails):
         """Yield requests with their answers. Each round writes a key twice, and then reads it."""
-        stored, meant = {}, {}
+        stored = {}
+        meant = {}
         for number in range(2 * self.rounds):
-            key, is_second = "ab"[number // 2 % 2] if self.key else None, number % 2
+            key = "ab"[number // 2 % 2] if self.key else None
+            is_second = number % 2
             value, garbage = (f"v{number};", f"g{number}") if self.as_text else (1001 + number, 7001 + number)
             meant[key] = meant.get(key, "") + value if self.trap == "codes" else value
             if not fails(number // 2):
@@ -63,7 +65,8 @@ class Shape:
     def write(self, file, fails):
         records = []
         for number, (request, answer) in enumerate(self.operations(fails)):
-            common, start = {"client": number % 3} | request, 10 * number + 1
+            common = {"client": number % 3} | request
+            start = 10 * number + 1
             if self.layout == "events":
                 records.append(common | {"event": "start", "time": start})
                 records.append(common | answer | {"event": "end", "time": start + 5})
@@ -96,7 +99,8 @@ def decided(file):
 
 def fate_of_pair(seed, folder):
     random = Random(seed)
-    shape, how_often = Shape(random), random.choice(list(FAILURE_RATES))
+    shape = Shape(random)
+    how_often = random.choice(list(FAILURE_RATES))
     failing = {number for number in range(shape.rounds) if random.random() < FAILURE_RATES[how_often]}
     failing.add(random.randrange(shape.rounds))
     if shape.layout == "without nulls" and len(failing) == shape.rounds:

@@ -48,7 +48,8 @@ def answer(read, path):
 
 def plain(rng):
     """Return the fields of lines that are a history."""
-    lines, running = [], {}
+    lines = []
+    running = {}
     for _ in range(rng.randrange(12)):
         process = rng.randrange(3)
         if process in running:

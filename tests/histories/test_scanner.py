@@ -74,7 +74,8 @@ WRITERS = {
 
 def registers(rng, count):
     """Return entries with all that plain entries may have."""
-    lines, running = [], {}
+    lines = []
+    running = {}
     for index in range(count):
         process = rng.choice((0, 1, -2, 10**12))
         if rng.random() < 0.1:
@@ -108,7 +109,8 @@ def compare(tmp_path, monkeypatch):
     """Return what reads a text both ways, and returns the history if it was scanned."""
     monkeypatch.setattr(source, "CHUNK_BYTES", 512)
     monkeypatch.setattr(transactions, "BATCH", 7)
-    scan_file, scanned = scanner.scan_file, []
+    scan_file = scanner.scan_file
+    scanned = []
     monkeypatch.setattr(
         scanner, "scan_file", lambda *a, **k: scanned.append(scan_file(*a, **k)) or scanned[-1]
     )
@@ -129,7 +131,8 @@ def compare(tmp_path, monkeypatch):
         path = tmp_path / "history"
         path.write_bytes(text if isinstance(text, bytes) else text.encode())
         scanned.clear()
-        (found, told), (expected, right) = read(path, 0), read(path, 10**9)
+        (found, told) = read(path, 0)
+        (expected, right) = read(path, 10**9)
         assert told == right, text
         if found is not None and found.actions is not None:
             ours, theirs = (read_transactions(each, lists=found.actions.lists) for each in (found, expected))

@@ -100,7 +100,8 @@ def test_whole_operations_may_have_our_names():
 
 
 def test_the_limit_on_nesting_holds_beside_the_operations(tmp_path):
-    deep, entries = "[" * 600 + "]" * 600, json.dumps(native(("write", 1, {})))
+    deep = "[" * 600 + "]" * 600
+    entries = json.dumps(native(("write", 1, {})))
     (file := tmp_path / "deep.json").write_text(f'{{"initial": {deep}, "history": {entries}}}')
     with pytest.raises(splitbrain.HistoryError, match="nested deeper"):
         splitbrain.check(file)

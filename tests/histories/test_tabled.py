@@ -30,7 +30,8 @@ CHANGES = {
 
 @pytest.mark.parametrize("change", CHANGES)
 def test_a_changed_list_forgets_its_table(change):
-    values, plain = Tabled.of(["a", "b"], array("q", [1, 1, 0])), ["b", "b", "a"]
+    values = Tabled.of(["a", "b"], array("q", [1, 1, 0]))
+    plain = ["b", "b", "a"]
     assert getattr(values, change)(*CHANGES[change]) == getattr(plain, change)(*CHANGES[change])
     assert values == plain
     assert values.table is None

@@ -35,7 +35,8 @@ ASKED = {
     125090264: "a flag of a cas in the field that has the results of reads",
     2408: "two open fields, of which neither alone explains the violation",
 }
-FEW, MORE = (*range(16), *HARD), range(16, 150)
+FEW = (*range(16), *HARD)
+MORE = range(16, 150)
 
 
 def checked_fate(seed, folder):

@@ -18,7 +18,8 @@ VALUES = {
 def drawn(seed, *, keyed):
     """Return a history of any shape: every ending, and clients that overlap."""
     chance = random.Random(seed)
-    running, lines = {}, []
+    running = {}
+    lines = []
     for _ in range(60):
         process = chance.randrange(4)
         if process not in running:

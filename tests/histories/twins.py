@@ -76,25 +76,32 @@ class Op(NamedTuple):
 
 def draw_history(random, bug=None):
     """Return operations that take effect at an instant of their own. A bug adds a few at the end."""
-    keys, as_text = ["a", "b", "c"][: random.randint(1, 3)], random.random() < 0.6
+    keys = ["a", "b", "c"][: random.randint(1, 3)]
+    as_text = random.random() < 0.6
     functions = (
         ["get"] * 4 + ["put"] * 3 + ["cas"] * random.choice([0, 2]) + ["delete"] * random.choice([0, 0, 1])
     )
     functions += ["cas"] * (bug == "mismatch applied")
-    timeouts, free, planned = random.choice([0, 0.1]), [1000] * random.randint(2, 4), []
+    timeouts = random.choice([0, 0.1])
+    free = [1000] * random.randint(2, 4)
+    planned = []
     for _ in range(random.choice([25, 60, 150])):
         client = free.index(min(free))
         start = free[client] + random.randint(1, 60)
         free[client] = start + random.randint(20, 300)
         planned.append((random.uniform(start, free[client]), client, start, free[client]))
-    state, written, operations = {}, [], []
+    state = {}
+    written = []
+    operations = []
 
     def fresh():
         written.append(f"v{len(written)}" if as_text else 101 + len(written))
         return written[-1]
 
     for _, client, start, end in sorted(planned):
-        f, key, is_lost = random.choice(functions), random.choice(keys), random.random() < timeouts
+        f = random.choice(functions)
+        key = random.choice(keys)
+        is_lost = random.random() < timeouts
         f = "put" if f == "cas" and key not in state else f
         value = fresh() if f in ("put", "cas") else None
         expected = (
@@ -108,7 +115,9 @@ def draw_history(random, bug=None):
         operations.append(
             Op(client, f, key, value, expected, result, "info" if is_lost else outcome, start, end)
         )
-    first, second, key = fresh(), fresh(), keys[0]
+    first = fresh()
+    second = fresh()
+    key = keys[0]
     ending = {
         None: [("put", second, None, None, "ok"), ("get", None, None, second, "ok")],
         "stale read": [("put", second, None, None, "ok"), ("get", None, None, first, "ok")],
@@ -131,7 +140,8 @@ class Dialect:
     """One way to write operations, and the reading that undoes it."""
 
     def __init__(self, random):
-        self.random, self.used = random, set()
+        self.random = random
+        self.used = set()
         self.layout = random.choice(["lines", "array", "csv", "pairs", "go", "rust", "events"])
         self.names = {role: self._name(words) for role, words in NAMES.items()}
         interval = random.choice(INTERVALS.split()).split(",")
@@ -148,7 +158,8 @@ class Dialect:
         self.absent = random.choice(["null", "flag", "error", "status"])
         self.mismatch = random.choice(["flag", "flag", "result", "status", "error"])
         self.timeout = random.choice(["error", "error", "status", "no end"])
-        self.error, self.is_http = random.choice(ERRORS), random.random() < 0.4
+        self.error = random.choice(ERRORS)
+        self.is_http = random.random() < 0.4
         self.has_zeros = self.layout == "go" or random.random() < 0.2
         kinds = [
             "node",
@@ -162,7 +173,8 @@ class Dialect:
             "latency",
         ]
         self.extras = {self._extra_name(kind): kind for kind in random.sample(kinds, random.randint(0, 4))}
-        self.roles, self.outcomes = {}, {}
+        self.roles = {}
+        self.outcomes = {}
 
     def _made_up(self):
         return "".join(self.random.choice("bdfgjklmpqvwxz") + self.random.choice("aeiou") for _ in range(3))
@@ -241,7 +253,9 @@ class Dialect:
 
     def records(self, operation):
         """Return the records of an operation, each with its time."""
-        f, names, request = operation.f, self.names, {}
+        f = operation.f
+        names = self.names
+        request = {}
         answer = {} if self.layout == "events" else request
         asked, told = {"go": ("Input.", "Output."), "rust": ("request.", "response.")}.get(
             self.layout, ("", "")
@@ -256,8 +270,9 @@ class Dialect:
                 self._put(request, asked, role, names[role], value, f)
             elif self.has_zeros and not (self.layout != "events" and names["result"] == names[role]):
                 self._put(request, asked, "none", names[role], "", f)
-        for role, name, value, meaning in self._answer(operation) if has_end else ():
-            self._put(answer, told, role, names[name], value, f, meaning)
+        if has_end:
+            for role, name, value, meaning in self._answer(operation):
+                self._put(answer, told, role, names[name], value, f, meaning)
         for name, kind in self.extras.items():
             self._put(answer, told, "none", name, self._extra(kind, operation), "*")
         if self.layout != "events":
@@ -265,6 +280,10 @@ class Dialect:
             if has_end:
                 self._put(request, "", "end", names["end"], self._time(operation.end), "*")
             return [(operation.end, request)]
+        return self._events(operation, request, answer, has_end=has_end)
+
+    def _events(self, operation, request, answer, *, has_end):
+        names = self.names
         last = ("end", "ok") if has_end else ("timeout", "info")
         for record, tick, (word, meaning) in (
             (request, operation.start, ("start", "invoke")),
@@ -317,7 +336,8 @@ def write_twin(seed, folder):
 
 def questions_in(reason):
     """Return the answers to each question of an unknown verdict. An answer is a list of flags with values."""
-    questions, answers = [], []
+    questions = []
+    answers = []
     for lead, flags in re.findall(
         r"(If .*?|Otherwise), use (--.*?)\.(?= If | Otherwise,| As it was| The verdict is|$)", reason
     ):
@@ -332,7 +352,8 @@ def answered(twin):
 
     An answer about a field may lead to a question about its words, or show that another field is missing.
     """
-    reasons, missing = [], {}
+    reasons = []
+    missing = {}
     verdict = splitbrain.check(twin.log)
     while verdict.valid == "unknown" and len(reasons) < 2:
         reasons.append(verdict.reason)
@@ -436,7 +457,8 @@ def judge(twin):
 
 
 if __name__ == "__main__":
-    counts, last = Counter(), int(sys.argv[1])
+    counts = Counter()
+    last = int(sys.argv[1])
     with tempfile.TemporaryDirectory() as scratch:
         for number in range(int(sys.argv[2]) if sys.argv[2:] else 0, last):
             drawn = write_twin(number, Path(scratch))

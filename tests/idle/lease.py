@@ -36,7 +36,8 @@ def meet_the_lock(seconds, style):
 
 
 def grant(address, locked_for, style):
-    renewed, unlocks = [], meet_the_lock(float(locked_for), style)
+    renewed = []
+    unlocks = meet_the_lock(float(locked_for), style)
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
@@ -55,7 +56,8 @@ def grant(address, locked_for, style):
                 file.seek(0)
                 return ["null", *file.read().split()][-1]
 
-    lock, socketserver.ThreadingTCPServer.allow_reuse_address = threading.Lock(), True
+    lock = threading.Lock()
+    socketserver.ThreadingTCPServer.allow_reuse_address = True
     threading.Thread(target=socketserver.ThreadingTCPServer((address, PORT), Handler).serve_forever).start()
     while not renewed or time.monotonic() < renewed[-1] + 5:
         time.sleep(1)
@@ -124,7 +126,8 @@ class Lease(Servers):
         "holder": ServerRole(after="granter"),
         "bystander": ServerRole(),
     }
-    workloads, recovery = ("read-write",), 2
+    workloads = ("read-write",)
+    recovery = 2
     settings = {"holder": [], "style": "plain", "locked_for": 0}
     defaults = {"rate": 30, "concurrency": 2, "operation_timeout": 3}
 

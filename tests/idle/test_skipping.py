@@ -30,7 +30,9 @@ time-limit = 5
 settings = {{locked_for = 280}}
 skip-idle = "2m"
 """
-cluster, slow, nightly = pytest.mark.cluster, pytest.mark.slow, pytest.mark.nightly
+cluster = pytest.mark.cluster
+slow = pytest.mark.slow
+nightly = pytest.mark.nightly
 
 
 def run(folder, system, fault, target, seconds, **options):

@@ -29,7 +29,8 @@ def access(file, f, *values):
 
 
 def serve(address, folder, defect):
-    first_keys, clients = {f"k{number}" for number in range(5)}, []
+    first_keys = {f"k{number}" for number in range(5)}
+    clients = []
 
     def answer(f, key, *values):
         is_unlucky = defect == "refuses-some" and random.random() < 0.3
@@ -53,7 +54,8 @@ def serve(address, folder, defect):
             for line in self.rfile:
                 if is_first:
                     clients.append(self)
-                    is_first, is_refused = False, defect == "leaks-connections" and len(clients) > 2
+                    is_first = False
+                    is_refused = defect == "leaks-connections" and len(clients) > 2
                 reply = {"error": "too many clients"} if is_refused else answer(*json.loads(line))
                 self.wfile.write(json.dumps(reply).encode() + b"\n")
 
@@ -83,7 +85,9 @@ class Gateways(Servers):
         "api": ServerRole(2, port=PORT, restart="on-failure"),
         "worker": ServerRole(restart="on-failure"),
     }
-    workloads, recovery, startup = ("register",), 3, 13
+    workloads = ("register",)
+    recovery = 3
+    startup = 13
     settings = {"folder": "", "node": "", "defect": "", "at_once": False}
     defaults = {"rate": 50, "concurrency": 4}
 

@@ -55,7 +55,9 @@ SEGFAULT = "signal 11 (SIGSEGV)"
 
 
 class Modelled(System):
-    name, recovery, tolerates = "modelled", RECOVERY, FAULTS
+    name = "modelled"
+    recovery = RECOVERY
+    tolerates = FAULTS
     skipped_gates = ("operations-overlapped",)
 
     @classmethod
@@ -133,7 +135,10 @@ class Run:
 
     def __post_init__(self):
         cluster = self.cluster
-        self.random, self.attempts, self.faults, self.jobs = Random(cluster.seed), Attempts(), [], {}
+        self.random = Random(cluster.seed)
+        self.attempts = Attempts()
+        self.faults = []
+        self.jobs = {}
         self.members = [Member(name, role, "", {}) for name, role in cluster.roles.items()]
         self.apis = Modelled.served_by(self.members)
         self.nodes = {
@@ -146,8 +151,12 @@ class Run:
             )
             for name, role in cluster.roles.items()
         }
-        self.leader, self.elected, self.luck = 0, 0, Random(cluster.seed + 1)
-        self.held, self.held_since, self.has_bad_disk = None, 0, None
+        self.leader = 0
+        self.elected = 0
+        self.luck = Random(cluster.seed + 1)
+        self.held = None
+        self.held_since = 0
+        self.has_bad_disk = None
         self.defect_from = None
         self.is_over = False
         self.status = PlanStatus()
@@ -160,7 +169,8 @@ class Run:
         return node != self.held and life.up is not None and life.ended is None
 
     def works(self, node):
-        life, slowness = self.nodes[node].lives[-1], self.cluster.catch_up_time * TICK
+        life = self.nodes[node].lives[-1]
+        slowness = self.cluster.catch_up_time * TICK
         if node == "db" or (life.started < 0 and node in self.apis):
             slowness = 0
         elif node in self.apis and (self.cluster.layout != "equals" or len(self.apis) == 1):
@@ -172,7 +182,8 @@ class Run:
         return self.cluster.is_starved and restarted > 0 and self.now < restarted + 2 * STARTUP * SECOND
 
     def is_in_charge(self, node, f, key):
-        number, layout = self.apis.index(node), self.cluster.layout
+        number = self.apis.index(node)
+        layout = self.cluster.layout
         if layout == "leader" or (layout == "leader-writes" and f not in ("read", "browse", "final-read")):
             return number == self.leader and self.now >= self.elected
         if layout == "shards" and key is not None:
@@ -180,7 +191,8 @@ class Run:
         return layout != "standby" or number != 1
 
     def elect(self):
-        defect, has_leader = self.cluster.defect, self.cluster.layout.startswith("leader")
+        defect = self.cluster.defect
+        has_leader = self.cluster.layout.startswith("leader")
         if has_leader and defect and defect.symptom in SILENT and defect.node == self.apis[self.leader]:
             self.has_shown = False  # the role is owed by the cluster, which may now fill it well
         self.leader = (self.leader + 1) % len(self.apis)
@@ -225,9 +237,12 @@ class Run:
         return True
 
     def ask(self, node, f, key=None):
-        status, lasts, error = "ok", TICK // 10, "500 internal error"
+        status = "ok"
+        lasts = TICK // 10
+        error = "500 internal error"
         if self.is_overloaded():
-            status, lasts = "info", TICK - 1
+            status = "info"
+            lasts = TICK - 1
         elif not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
             status = "fail"
         elif self.lacks_needed_node(f):
@@ -236,13 +251,15 @@ class Run:
         elif self.fails_this_time(node, f):
             status = "fail"
         elif self.shows(node, "hangs", f=f, key=key):
-            status, lasts = "info", TICK - 1
+            status = "info"
+            lasts = TICK - 1
         elif self.shows(node, "refuses", f=f, key=key) or self.random.random() < self.cluster.hiccups:
             status = "fail"
         elif f in WRITES and (
             self.shows(node, "aborts", f=f, key=key) or self.luck.random() < self.cluster.conflicts
         ):
-            status, error = "fail", CONFLICT
+            status = "fail"
+            error = CONFLICT
         error = None if status == "ok" else error
         invoked = self.now + len(self.attempts.all) % 1000  # no two at one instant
         ended = self.now + lasts
@@ -292,9 +309,10 @@ class Run:
             self.elect()
         self.move_processes()
         is_due = self.cluster.workload != "load" or not self.now % SECOND
-        for node in self.apis if is_asking and is_due else ():
-            for f in WORKLOADS[self.cluster.workload]:
-                self.ask(node, f, self.random.choice(KEYS) if f in ("read", "write") else None)
+        if is_asking and is_due:
+            for node in self.apis:
+                for f in WORKLOADS[self.cluster.workload]:
+                    self.ask(node, f, self.random.choice(KEYS) if f in ("read", "write") else None)
         if is_asking and self.cluster.workload == "jobs" and self.works("db"):
             for name, role in self.cluster.roles.items():
                 if role == "worker" and self.works(name) and not self.shows(name, *SILENT):
@@ -314,17 +332,20 @@ class Run:
             self.end(node, asked=KILL)
 
     def inject(self, number, kind, node, ticks):
-        defect, began = self.cluster.defect, self.now
+        defect = self.cluster.defect
+        began = self.now
         is_trigger = defect is not None and defect.after == number
         if is_trigger and defect.symptom == "segfaults-on-stop":
             self.defect_from = self.now
         self.strike(kind, node)
         if node == self.apis[self.leader]:
             self.elect()
-        self.held, self.held_since = node, self.now
+        self.held = node
+        self.held_since = self.now
         for _ in range(ticks):
             self.tick()
-        self.held, ended = None, self.now
+        self.held = None
+        ended = self.now
         if kind in RESTARTING and defect is not None and defect.is_cured_by_restart and defect.node == node:
             self.defect_from = None
         if is_trigger:
@@ -382,7 +403,8 @@ class Run:
         return step
 
     def await_recovery(self, *, is_asking=True):
-        since, stay_up = self.now, stay_up_time(self.facts())
+        since = self.now
+        stay_up = stay_up_time(self.facts())
 
         def question(facts):
             return waiting.after_faults(facts, since, stay_up=stay_up, is_asking=is_asking)

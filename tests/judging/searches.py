@@ -76,8 +76,13 @@ class TimedRun(Run):
         super().__init__(
             Cluster(world.gateways, world.layout, faults=faults, defect=defect, seed=plan["seed"])
         )
-        self.world, self.plan, self.began, self.seconds = world, plan, began, seconds
-        self.is_injecting, self.is_cut_off, self.silent_ticks = False, True, 0
+        self.world = world
+        self.plan = plan
+        self.began = began
+        self.seconds = seconds
+        self.is_injecting = False
+        self.is_cut_off = True
+        self.silent_ticks = 0
         self.record(starved="no core" if world.is_busy else "")
         with suppress(CutOffError):
             while not faults:
@@ -124,7 +129,9 @@ class Machine:
     """Has the clock, and stands in for the methods of `Subcommand`."""
 
     def __init__(self, world):
-        self.world, self.now, self.runs = world, 0.0, {}
+        self.world = world
+        self.now = 0.0
+        self.runs = {}
 
     def sleep(self, _seconds):
         self.now += 0.5
@@ -139,7 +146,8 @@ class Machine:
         return not run.is_cut_off and self.now >= run.began + run.now / SECOND
 
     def verdict(self, process):
-        run, folder = process.run, process.store / "modelled" / "run"
+        run = process.run
+        folder = process.store / "modelled" / "run"
         if not self.has_ended(run):
             run = TimedRun(self.world, run.plan, run.began, self.now - run.began)
         folder.mkdir(parents=True)

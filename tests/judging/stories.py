@@ -17,7 +17,9 @@ WIPE, ROT = {"action": "SpoilDisk", "how": "wipe"}, {"action": "SpoilDisk", "how
 class Store(System):
     """It may be silent for 14 s, and one of its nodes for 30 s."""
 
-    name, recovery, tolerates = "store", 4, ("kill", "wiped-disk")
+    name = "store"
+    recovery = 4
+    tolerates = ("kill", "wiped-disk")
     roles = {name: Role(BaseNode, 3) for name in "ndw"}
     skipped_gates = ("operations-overlapped",)
 

@@ -63,7 +63,8 @@ def test_a_log_that_grows_across_restarts_breaks_the_claim(node_class, valid):
         settings = {"compact_after": 60}
         bounded_log = True
 
-    node, notes = OneNode(Claiming), [NodeNote("n1", 0, 0, "log-length", {"bytes": 7})]
+    node = OneNode(Claiming)
+    notes = [NodeNote("n1", 0, 0, "log-length", {"bytes": 7})]
     for client in range(8):
         for number in range(40):
             node.hear(f"c{client}", "write", msg_id=number, key="k", value=number)
@@ -127,7 +128,8 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
 
 def test_a_simulated_search_names_the_longest_outage_of_its_runs():
     task = Task("kv", (), Limits(faults=("kill",)))
-    space, search = task.space(), SearchResult(task, 0)
+    space = task.space()
+    search = SearchResult(task, 0)
     calm = replace(draw(space, 0), environment=USUAL, crash_points=(), overrides=(), rate=20.0)
     for seed, lasts in enumerate([6.0, 9.0, 0.1]):
         kill = PlannedFault("kill-1", "kill", lasts, 1.0, target="all")

@@ -34,7 +34,8 @@ def test_an_error_is_named_if_it_kept_a_method_from_testing_much(reads, remarks)
 def test_many_errors_are_counted_by_kind_whatever_their_addresses(failing, remarks):
     lines = []
     for process in range(100):
-        line, fails = {"process": process, "f": "read", "value": None}, process < failing
+        line = {"process": process, "f": "read", "value": None}
+        fails = process < failing
         ending = {"type": "info", "error": f"no route to 10.0.0.{process}"} if fails else {"type": "ok"}
         lines += [{**line, "type": "invoke"}, {**line, **ending}]
     remark = "30 of 100 operations ended with an error: 30 times no route to 10.0.0.0."

@@ -185,7 +185,8 @@ def test_an_exit_before_a_node_has_ever_worked_is_a_mistake_of_set_up():
 
 
 def test_a_restart_that_hangs_is_a_violation_unless_something_may_have_held_it_up():
-    record, kill = node("n2", killed(), life(6, 36, up=False, overdue=True)), fault(5, 36, ended=ns(6))
+    record = node("n2", killed(), life(6, 36, up=False, overdue=True))
+    kill = fault(5, 36, ended=ns(6))
     assert ruled(record, faults=[kill, fault(40, 41), fault(5, 8, "n1"), fault(None, None)]) == "LIVE"
     assert ruled(record, faults=[kill, fault(5, 20, "n1", "partition")]) == "did-not-serve"
     assert ruled(record, faults=[kill], ending=ending(starved="no core")) == "busy-machine"
@@ -237,7 +238,8 @@ def test_a_crash_loop_has_the_excuses_of_an_exit_and_of_silence():
 
 
 def test_a_worker_that_makes_way_after_its_jobs_is_in_no_crash_loop():
-    recycled, jobs = worker(*loop(6, 36, obeyed=True)), {"w1": range(36)}
+    recycled = worker(*loop(6, 36, obeyed=True))
+    jobs = {"w1": range(36)}
     assert stays_up(recycled, 36, jobs=jobs) == ""
     assert (
         stays_up(recycled, 36, jobs={"w1": [1]}) == stays_up(worker(*loop(6, 36)), 36, jobs=jobs) == "CRASH"
@@ -250,7 +252,8 @@ def test_a_server_that_leaves_much_sooner_than_before_the_faults_is_in_a_crash_l
         record = node("n2", life(1, 9, asked=KILL), *loop(10, 46, seconds, obeyed=True))
         return stays_up(record, 46, *requests, faults=[fault(9, 10)])
 
-    busy, idle = asked("n2", 1, 9) * 2, asked("n2", 1, 7)
+    busy = asked("n2", 1, 9) * 2
+    idle = asked("n2", 1, 7)
     later = asked("n2", 10, 46)
     assert (living_for(3, busy, later), living_for(4, busy, later)) == ("CRASH", "")
     assert (living_for(2, idle, later), living_for(3, idle, later)) == ("CRASH", "")

@@ -6,7 +6,9 @@ from splitbrain.workloads.base import Workload
 
 
 class Cart(Workload):
-    name, model, functions = "cart", "", ("put",)
+    name = "cart"
+    model = ""
+    functions = ("put",)
 
     def generator(self, options, random):
         return []

@@ -59,7 +59,8 @@ def operations(until=16.0, step=0.1, kinds=Registers.functions, outcome=lambda _
     """Return the lines of operations by turns, one each `step` seconds; `outcome` None leaves them open."""
     lines = []
     for number in range(round(until / step)):
-        f, at = kinds[number % len(kinds)], number * step
+        f = kinds[number % len(kinds)]
+        at = number * step
         value = [0, 1] if f == "cas" else number
         line = {"process": number, "f": f, "value": None if f == "read" else value}
         lines.append((at, line | {"type": "invoke", "time": round(at * SECOND)}))
@@ -171,7 +172,8 @@ def test_transactions_that_the_system_aborts_are_served_if_others_commit():
             lines.append(line | kind | {"time": number * SECOND // 10 + 1})
         return build_history(lines)
 
-    conflict, unavailable = refusal(ABORT, "n1", "conflict"), refusal(TEMPORARILY_UNAVAILABLE, "n1", "")
+    conflict = refusal(ABORT, "n1", "conflict")
+    unavailable = refusal(TEMPORARILY_UNAVAILABLE, "n1", "")
     for ok_every, error, held in ((4, conflict, True), (4, unavailable, False), (1000, conflict, False)):
         gate = gates(history=history(ok_every, error), records=())["served-while-healthy"]
         assert gate.held is held, gate.observed
@@ -607,10 +609,8 @@ def test_a_fault_without_effect_says_why(how, why):
 
 
 def test_in_a_series_only_strikes_with_an_effect_or_an_error_count():
-    idle, failed_strike = (
-        record("b", series="s", took_effect=False),
-        record("c", series="s", took_effect=False, error="stuck"),
-    )
+    idle = record("b", series="s", took_effect=False)
+    failed_strike = record("c", series="s", took_effect=False, error="stuck")
     found = gates(records=[record("a", series="s"), record("d", series="s"), idle, failed_strike])
     assert found["faults-took-effect"].observed == {
         "took effect": 2,

@@ -276,7 +276,8 @@ def test_success_counts_only_from_invocation_to_completion_within_the_span():
 
 
 def test_service_has_lapsed_where_a_node_that_served_now_refuses():
-    served, refused = asked("n1", 0, 5), asked("n1", 5, 9, "fail")
+    served = asked("n1", 0, 5)
+    refused = asked("n1", 5, 9, "fail")
     stories = ([*served, *refused], served, refused, SOUND)
     assert [Attempts(story).has_lapsed(ns(7)) for story in stories] == [True, False, False, False]
 

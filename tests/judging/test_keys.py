@@ -48,7 +48,8 @@ def test_so_is_one_that_takes_no_cas_or_on_which_every_transaction_aborts():
 def test_the_evidence_cites_the_last_write_and_the_node_that_was_asked_longest():
     writes = [asked("n1", at, at + 0.5, functions="write", key="bad", position=at) for at in (1, 2, 3, 4)]
     briefly = asked("n1", 20, 30, "fail", "read", key="bad", position=5)
-    first, last = refused(10.5, position=6), asked("n2", 23.5, 24, "fail", "read", key="bad", position=7)
+    first = refused(10.5, position=6)
+    last = asked("n2", 23.5, 24, "fail", "read", key="bad", position=7)
     between = asked("n2", 11, 12, "fail", "read", key="bad")
     (violation,) = judge_keys(facts(OTHER_KEY, *writes, briefly, first, between, last, ending=END))
     assert [each["position"] for each in violation.evidence["cited_operations"]] == [4, 6, 7]
@@ -61,7 +62,8 @@ def test_a_write_that_timed_out_removes_no_key(f):
 
 @pytest.mark.parametrize(("node", "f"), [("n3", "read"), ("n2", "write"), ("n2", "append")])
 def test_only_the_same_operation_on_the_same_node_ends_the_excuse_of_damage(node, f):
-    other, rot = asked(node, 7, 8, functions=f, key="bad"), [fault(name="bit-rot", action=ROT)]
+    other = asked(node, 7, 8, functions=f, key="bad")
+    rot = [fault(name="bit-rot", action=ROT)]
     assert judged(OTHER_KEY, BEFORE, other, refused(), faults=rot) == "beyond-fault-model"
 
 

@@ -8,7 +8,8 @@ from tests.judging.stories import Store, asked, facts, node, ns, outcome
 
 
 class Loaded(Store):
-    workloads, skipped_gates = ("load",), ("served-after-faults",)
+    workloads = ("load",)
+    skipped_gates = ("served-after-faults",)
 
     @classmethod
     def served_by(cls, members):

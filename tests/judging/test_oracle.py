@@ -72,7 +72,8 @@ def broken_clusters(draw):
         if cluster.workload == "set":
             functions.append("final-read")
         keys = KEYS if cluster.workload == "registers" else ()
-        f, key = draw(st.sampled_from([None, *functions])), draw(st.sampled_from([None, None, *keys]))
+        f = draw(st.sampled_from([None, *functions]))
+        key = draw(st.sampled_from([None, None, *keys]))
         defect = replace(defect, f=f, key=key)
     if defect.symptom in SILENT and defect.key is None and draw(seldom):
         defect = replace(defect, delay=0, is_cured_by_restart=True)
@@ -188,8 +189,10 @@ def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_
 
 
 def with_many_faults(count, seed=0, **fields):
-    cluster, random = Cluster(seed=seed, **fields), Random(seed)
-    nodes, kinds = list(cluster.roles), ["kill", "stop", "pause", "partition"]
+    cluster = Cluster(seed=seed, **fields)
+    random = Random(seed)
+    nodes = list(cluster.roles)
+    kinds = ["kill", "stop", "pause", "partition"]
     faults = [(random.choice(kinds), random.choice(nodes), random.randint(1, 24)) for _ in range(count)]
     return replace(cluster, faults=tuple(faults))
 
@@ -236,7 +239,8 @@ def test_one_unlucky_window_among_hundreds_is_no_rise_but_a_needed_node_is():
 def test_a_waiting_run_shows_the_judge_no_more_after_many_faults_than_after_a_few():
     run = Run(with_many_faults(4 * RECENT_FAULTS))
     run.take_steps()
-    recent, whole = run.facts(recent=True), run.facts()
+    recent = run.facts(recent=True)
+    whole = run.facts()
     assert len(recent.faults) == RECENT_FAULTS + 1
     assert sum(len(node.lives) - 2 for node in recent.nodes.values()) <= RECENT_FAULTS
     assert recent.quiet == [whole.quiet[0], *whole.quiet[-RECENT_FAULTS - 1 :]]

@@ -26,7 +26,8 @@ def space(tmp_path_factory):
 @st.composite
 def worlds(draw):
     symptom = draw(st.sampled_from(["hangs", "refuses", *NEEDED]))
-    overloaded_from, jobs = draw(st.integers(0, 100)), draw(st.integers(1, 2))
+    overloaded_from = draw(st.integers(0, 100))
+    jobs = draw(st.integers(1, 2))
     return World(
         symptom,
         trigger=draw(st.sampled_from(FAULTS)),

@@ -96,7 +96,8 @@ def test_an_abort_is_an_answer_but_a_node_also_has_to_commit_again():
 
 
 def test_conflicts_before_the_faults_make_no_standby_of_a_node_that_also_committed():
-    leader, aborts = asked("n1", 0, 40, "ok", "txn"), asked("n2", 0, 40, "fail", "txn", error=CONFLICT)
+    leader = asked("n1", 0, 40, "ok", "txn")
+    aborts = asked("n2", 0, 40, "fail", "txn", error=CONFLICT)
     assert judged(leader, aborts, asked("n2", 0, 3, "ok", "txn"), functions=("txn",)) == "LIVE"
     assert judged(leader, aborts, functions=("txn",)) == ""
 
@@ -108,7 +109,8 @@ def test_aborts_convict_only_if_they_are_many_and_of_our_transactions():
 
 @pytest.mark.parametrize("f", ["cas", "delete"])
 def test_every_operation_on_a_key_is_owed(f):
-    before, after = asked("n1", 0, 5, functions=f), asked("n1", 6, 20, "fail", f)
+    before = asked("n1", 0, 5, functions=f)
+    after = asked("n1", 6, 20, "fail", f)
     assert judged(before, after, asked("n1", 0, 20), functions=("read", f)) == "LIVE"
 
 
@@ -207,7 +209,8 @@ def test_a_health_check_gets_its_startup_even_if_it_is_the_only_one():
 
 
 def test_a_node_that_has_exited_owes_nothing_and_the_rest_only_if_they_are_enough():
-    one, two = node("n2", life(-1, 5)), node("n3", life(-1, 5))
+    one = node("n2", life(-1, 5))
+    two = node("n3", life(-1, 5))
     assert judged(dead(), changed=[one]) == ""
     assert judged(all_dead(), changed=[one]) == "did-not-serve"
     assert judged(all_dead(), changed=[one, two]) == ""
@@ -252,7 +255,8 @@ def test_the_adapters_own_errors_convict_nobody_unless_they_are_few():
 
 def test_the_nodes_that_still_run_owe_service_and_none_owes_more_for_those_that_stopped():
     five = [node("n4"), node("n5", life(-1, 5))]
-    before, stuck = asked("n1 n2 n3 n4 n5", 0, 5), asked("n4", 6, 40, "fail")
+    before = asked("n1 n2 n3 n4 n5", 0, 5)
+    stuck = asked("n4", 6, 40, "fail")
     (doubt,) = judge_service(facts(before, asked("n1 n2 n3", 6, 40), stuck, changed=five))
     assert doubt.sentence.endswith("n5 stayed down.")
     with_a_standby = [*asked("n1 n2 n3 n5", 0, 5), *asked("n4", 0, 5, "fail")]

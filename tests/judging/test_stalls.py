@@ -10,7 +10,8 @@ from splitbrain.judging.rules.stalls import judge_cut_off, judge_stalls
 from tests.judging.stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
 
 ALL = "n1 n2 n3"
-AT_FIRST, FOLLOWERS = asked(ALL, 0, 5), asked("n2 n3", 0, 45, "fail")
+AT_FIRST = asked(ALL, 0, 5)
+FOLLOWERS = asked("n2 n3", 0, 45, "fail")
 
 
 def at_once(attempts):

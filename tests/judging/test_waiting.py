@@ -134,7 +134,8 @@ def test_no_further_fault_comes_while_a_worker_is_idle():
 
 def test_an_exit_whose_excuse_is_no_longer_recent_is_not_asked_again_but_a_new_one_is():
     status = PlanStatus()
-    records, excused = FaultRecords(status), life(-1, 5.5, had_bad_disk=True)
+    records = FaultRecords(status)
+    excused = life(-1, 5.5, had_bad_disk=True)
 
     def objection(*lives):
         recent = facts(changed=[node("n2", *lives)], faults=records.recent(), now=1000)
@@ -158,7 +159,8 @@ def test_a_crash_ends_the_run_once_no_fault_can_still_excuse_it():
 
 
 def test_final_reads_are_worth_it_only_while_the_run_is_unknown_and_somebody_serves():
-    dead, rot = [*BEFORE, *asked("n2", 6, 36, "fail")], [fault(name="bit-rot", action=ROT)]
+    dead = [*BEFORE, *asked("n2", 6, 36, "fail")]
+    rot = [fault(name="bit-rot", action=ROT)]
     assert waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36), faults=rot))
     assert not waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36)))
     assert not waiting.may_get_worse(facts(dead, asked("n1 n3", 6, 36, "fail"), faults=rot))
@@ -174,7 +176,8 @@ def test_the_read_back_waits_for_a_node_until_its_outage_is_proved():
 
 
 def test_the_read_back_does_not_end_on_a_refusal_by_a_node_that_has_just_served():
-    sound, refusal = asked("n1 n2 n3", 0, 8), asked("n2", 8, 8.5, "info")
+    sound = asked("n1 n2 n3", 0, 8)
+    refusal = asked("n2", 8, 8.5, "info")
     assert waiting.is_service_owed(facts(sound, refusal), "write", ns(6))
     assert not waiting.is_service_owed(facts(sound, refusal, asked("n2", 8.5, 9)), "write", ns(6))
 

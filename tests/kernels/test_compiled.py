@@ -33,7 +33,8 @@ def test_seeds_give_the_same_runs_compiled_and_uncompiled():
 @needs_compiler
 @pytest.mark.parametrize("change", ["none", "edited", "removed", "switched off"])
 def test_compiled_code_is_used_only_for_the_sources_that_it_was_made_from(change, tmp_path):
-    package, path = "splitbrain.runner", [str(tmp_path)]
+    package = "splitbrain.runner"
+    path = [str(tmp_path)]
     sources = [tmp_path / f"{module}.py" for module in by_package()[package]]
     for source in sources:
         source.write_text("LIMIT = 1\n")

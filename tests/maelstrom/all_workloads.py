@@ -8,7 +8,9 @@ import sys
 from collections import deque
 
 ALONE = "alone" in sys.argv
-waiting, me, local = deque(), None, {}
+waiting = deque()
+me = None
+local = {}
 
 
 def send(dest, body):

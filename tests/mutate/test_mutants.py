@@ -16,7 +16,10 @@ class Base:
 
 class Voter(Base):
     def __init__(self):
-        self.term, self.votes, self.written, self.sent = 1, {"a"}, [], []
+        self.term = 1
+        self.votes = {"a"}
+        self.written = []
+        self.sent = []
         self.leader = None
 
     def persist(self, record):
@@ -33,7 +36,8 @@ class Voter(Base):
     def begin(self, term):
         if term == self.term:
             return
-        self.term, self.votes = term, set()
+        self.term = term
+        self.votes = set()
         self.persist(term)
 
     def announce(self):

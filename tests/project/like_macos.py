@@ -19,7 +19,8 @@ NAMES = {
 }
 
 if __name__ == "__main__":
-    sys.platform, selectors.DefaultSelector = "darwin", selectors.PollSelector
+    sys.platform = "darwin"
+    selectors.DefaultSelector = selectors.PollSelector
     for module, names in NAMES.items():
         for name in names.split():
             vars(module).pop(name, None)

@@ -81,7 +81,10 @@ def make_samples(source, splitbrain, samples):
 
 def packed(entry):
     """Leave out who made a file, and what Python caches."""
-    entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
+    entry.uid = 0
+    entry.gid = 0
+    entry.uname = ""
+    entry.gname = ""
     return None if "__pycache__" in entry.name else entry
 
 
@@ -127,7 +130,8 @@ def add(revision):
     with tempfile.TemporaryDirectory(prefix="splitbrain-release-") as scratch:
         work = Path(scratch)
         source, programs = install(commit, work)
-        record, splitbrain = work / "record", partial(run, programs / "splitbrain")
+        record = work / "record"
+        splitbrain = partial(run, programs / "splitbrain")
         record.mkdir()
         interface = json.loads(output(programs / "python", HERE / "interface.py", source))
         write(record / "interface.json", interface)

@@ -40,7 +40,8 @@ def become(words, cwd, env, streams):
     os.environ.update(env)
     for descriptor, path in enumerate([os.devnull, *streams]):
         os.dup2(os.open(path, os.O_RDWR | os.O_CREAT), descriptor)
-    sys.argv[1:], sys.orig_argv[1:] = words, ["-m", "splitbrain", *words]
+    sys.argv[1:] = words
+    sys.orig_argv[1:] = ["-m", "splitbrain", *words]
 
 
 def serve():

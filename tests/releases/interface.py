@@ -115,7 +115,8 @@ def accepts(now, then):
     """Tell whether each call that fitted the signature `then` fits the signature `now`."""
     if then is None or now is None:
         return then is None
-    old, new = _signature(then), _signature(now)
+    old = _signature(then)
+    new = _signature(now)
     given = [each for each in old.parameters.values() if each.kind not in VARIADIC]
     by_place = [each.name for each in given if each.kind in POSITIONAL]
     by_name = {each.name: each.name for each in given if each.name not in by_place}

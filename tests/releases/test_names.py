@@ -24,7 +24,8 @@ def test_the_version_is_above_that_of_each_release(release):
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_subcommand_takes_the_flags_and_values_that_it_took(release):
-    today, lost = interface.commands(), []
+    today = interface.commands()
+    lost = []
     for command, flags in recorded(release, "interface")["commands"].items():
         for flag, values in flags.items():
             for value in values or [""]:

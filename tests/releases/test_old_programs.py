@@ -96,7 +96,9 @@ def test_an_old_fault_checks_its_own_parameters_and_names_its_backends():
     with pytest.warns(OldFormWarning, match=r"use Fault.check\(entry, cluster\)"):
 
         class Old(Fault):
-            name, summary, backends = "old", "an old fault", ("sim",)
+            name = "old"
+            summary = "an old fault"
+            backends = ("sim",)
 
             def draw(self, random, room):
                 return Draw(None, {}, 1)
@@ -118,7 +120,8 @@ def test_an_old_fault_checks_its_own_parameters_and_names_its_backends():
 
 
 def test_a_fault_is_tried_with_a_room_and_a_view_that_were_built_from_names():
-    nodes, pause = ("n1", "n2", "n3"), registry.find("faults", "pause").make()
+    nodes = ("n1", "n2", "n3")
+    pause = registry.find("faults", "pause").make()
     with pytest.warns(OldFormWarning, match=r"use Room\(cluster"):
         rooms = Room(nodes, ("leader",), 1, 0), Room(nodes=nodes, roles=(), spare=3, turn=1, clock_bound=0.5)
     assert [

@@ -109,7 +109,8 @@ def test_a_run_of_the_first_release_keeps_its_faults_notes_and_evidence(tmp_path
     code, said = command("explain", run)
     assert code == 1
     assert "elected leader" in said
-    record, verdict = RunDirectory(run).read("run.json"), RunDirectory(run).read("verdict.json")
+    record = RunDirectory(run).read("run.json")
+    verdict = RunDirectory(run).read("verdict.json")
     assert record["outcome"]["faults"][0]["triggered_by"]["effect"] == "note voted"
     assert verdict["violations"][0]["evidence"]["explanation"]
     assert {each: each.read_bytes() for each in run.rglob("*") if each.is_file()} == before
@@ -212,7 +213,8 @@ def test_the_record_of_a_killed_run_against_a_running_system_is_read(tmp_path, c
 def test_the_corpus_of_a_guided_campaign_opens_and_is_left_as_it_is(tmp_path, command):
     samples = unpacked("5575604", tmp_path)
     (corpus,) = samples.glob("guided/campaigns/corpus/*.json")
-    stored, cases = corpus.read_bytes(), cases_of_corpus(corpus)
+    stored = corpus.read_bytes()
+    cases = cases_of_corpus(corpus)
     assert len(cases) == len(json.loads(stored)["corpus"]["entries"]) > 0
     code, said = command("campaign", samples / "guided.toml", "--store", samples / "guided", "--jobs", 1)
     assert (code, f"The {len(cases)} cases in" in said, corpus.read_bytes()) == (0, True, stored)

@@ -81,9 +81,11 @@ def test_the_page_opens_the_logs_at_each_row_as_text(tmp_path, explain):
 
 
 def test_the_graph_shows_where_each_order_ends(tmp_path, explain):
-    first, second = done(0, "write", 1), done(1, "write", 2)
+    first = done(0, "write", 1)
+    second = done(1, "write", 2)
     events = [first[0], *second, first[1], *done(0, "read", 1), *done(1, "read", 2)]
-    page, export = tmp_path / "page.html", tmp_path / "orders.graphml"
+    page = tmp_path / "page.html"
+    export = tmp_path / "orders.graphml"
     explain(written(tmp_path / "h.edn", events), "--method", "graph", "--html", page, "--dot", export)
     graph = nx.read_graphml(export)
     ends = {
@@ -100,10 +102,8 @@ def test_the_graph_shows_where_each_order_ends(tmp_path, explain):
     [("y", "ok", 'sent only to another key, "y"'), ("x", "fail", 'it was refused: "not the leader"')],
 )
 def test_the_write_that_a_wrong_value_came_from_is_shown(key, outcome, words, tmp_path, explain):
-    write, read = (
-        {"process": 0, "f": "write", "key": key, "value": 77},
-        {"process": 1, "f": "read", "key": "x"},
-    )
+    write = {"process": 0, "f": "write", "key": key, "value": 77}
+    read = {"process": 1, "f": "read", "key": "x"}
     error = {"error": "not the leader"} if outcome == "fail" else {}
     lines = [write | {"type": "invoke"}, write | {"type": outcome} | error]
     lines += [read | {"type": "invoke"}, read | {"type": "ok", "value": 77}]
@@ -212,7 +212,8 @@ def test_an_anomaly_has_one_total(tmp_path, explain):
 
 def test_elements_that_different_nodes_lack_are_added_up(tmp_path, explain):
     events = [event for value in (1, 2, 3) for event in done(0, "broadcast", value)]
-    one, other = done(0, "read", "[1 2]"), done(1, "read", "[3]")
+    one = done(0, "read", "[1 2]")
+    other = done(1, "read", "[3]")
     events += [
         (0, "invoke", "read", "nil, :final? true"),
         (1, "invoke", "read", "nil, :final? true"),

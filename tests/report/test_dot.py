@@ -71,9 +71,7 @@ def test_graphml_has_the_operations_and_the_cycle_of_the_graph_of_the_api(tmp_pa
         for process, actions in enumerate(skew)
     ]
     verdict = splitbrain.check(lines, consistency="serializable", dot=tmp_path / "why.graphml")
-    written, offered = (
-        nx.read_graphml(tmp_path / "why.graphml"),
-        splitbrain.witness_graph(verdict.violations[0].evidence),
-    )
+    written = nx.read_graphml(tmp_path / "why.graphml")
+    offered = splitbrain.witness_graph(verdict.violations[0].evidence)
     assert nx.is_isomorphic(written, offered, edge_match=lambda one, other: one == other)
     assert [edge["why"] for _, _, edge in written.edges(data=True) if edge["on_cycle"]] == ["rw", "rw"]

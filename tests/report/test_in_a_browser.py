@@ -72,7 +72,8 @@ def browser():
 @pytest.fixture
 def visit(browser, request):
     """Open a page without a network; nothing on it may fail, nor ask for anything beside it."""
-    errors, pages = [], []
+    errors = []
+    pages = []
 
     def visit(address, *, scheme="light", **options):
         context = browser.new_context(color_scheme=scheme, viewport={"width": 1280, "height": 900}, **options)
@@ -263,7 +264,8 @@ def test_a_filter_leaves_the_operations_that_were_asked_for(report):
 def test_a_drag_across_the_charts_shows_that_time_below(report):
     charts = report.locator("#charts")
     charts.scroll_into_view_if_needed()
-    before, box = window(report), charts.bounding_box()
+    before = window(report)
+    box = charts.bounding_box()
     report.mouse.move(box["x"] + 300, box["y"] + 40)
     report.mouse.down()
     report.mouse.move(box["x"] + 500, box["y"] + 40)
@@ -329,7 +331,8 @@ def test_a_failed_sanity_check_is_named_and_shown_beside_a_violation(visit, dete
         gate["held"] = gate is not verdict["gates"][-1]
     (run / "verdict.json").write_text(json.dumps(verdict))
     assert main(["report", str(run)]) == 0
-    page, name = visit((run / "report.html").as_uri()), verdict["gates"][-1]["gate"]
+    page = visit((run / "report.html").as_uri())
+    name = verdict["gates"][-1]["gate"]
     assert page.locator("#gates-title").inner_text().endswith(f"sanity checks failed: {name}")
     assert page.get_by_role("rowheader", name=name, exact=True).is_visible()
 
@@ -399,7 +402,8 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
 def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
     from splitbrain.sweep.report.summary import render_sweep_page
 
-    select, update = "SELECT n FROM <b>stock</b>", "UPDATE stock SET " + "n = ?, " * 40
+    select = "SELECT n FROM <b>stock</b>"
+    update = "UPDATE stock SET " + "n = ?, " * 40
     link = {"asker": "app", "asked": "db"}
     held = {"fault": "hold-request", "released": 5, "answered": 6}
     messages = [

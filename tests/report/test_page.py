@@ -20,7 +20,10 @@ class Seen(HTMLParser):
 
     def __init__(self):
         super().__init__()
-        self.tags, self.words, self.attributes, self._inside = [], [], [], []
+        self.tags = []
+        self.words = []
+        self.attributes = []
+        self._inside = []
 
     def handle_starttag(self, tag, attrs):
         self.tags.append(tag)
@@ -56,7 +59,8 @@ def data_of(page):
 
 
 def unpack(column):
-    planes, width = zlib.decompress(b64decode(column["bytes"])), column["width"]
+    planes = zlib.decompress(b64decode(column["bytes"]))
+    width = column["width"]
     length = len(planes) // width
     places = [planes[place * length : (place + 1) * length] for place in range(width)]
     return [column["low"] + int.from_bytes(number, "little") for number in zip(*places, strict=True)]
@@ -139,7 +143,8 @@ def test_the_whole_history_is_in_the_page_in_columns():
     lines.append({"process": 98, "type": "fail", "f": "write", "value": 3})
     history, text = _page(lines)
     data = data_of(text)
-    positions, position = [], 0
+    positions = []
+    position = 0
     for difference in data["invoke"]:
         position += difference
         positions.append(position)

@@ -403,7 +403,9 @@ def test_whatever_the_clients_meet_the_history_is_well_formed(
             journal=journal,
             concurrency=concurrency,
         )
-        now, requests, retired = 0, [], set()
+        now = 0
+        requests = []
+        retired = set()
         while not interpreter.done:
             actions = interpreter.advance(now)
             for _ in range(random.randrange(3)):

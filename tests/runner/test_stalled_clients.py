@@ -28,7 +28,8 @@ def test_a_node_that_hangs_on_reads_gets_writes_and_more_time(seconds_each, has_
         )
         for at in range(0, 10 * SECOND, SECOND // 4)
     )
-    clients, interpreter = StalledClients(run.spec, run.resolved, attempts), SimpleNamespace()
+    clients = StalledClients(run.spec, run.resolved, attempts)
+    interpreter = SimpleNamespace()
     clients.look(10 * SECOND, interpreter, has_faults=has_faults)
     mostly_reads = clients.with_writes(gen.delay(0.1, [*[{"f": "read"}] * 50, {"f": "write", "value": 1}]))
     assert mostly_reads.op(gen.Context.start(1))[0].f == sent

@@ -40,11 +40,9 @@ def output(*command, **options):
 
 
 def postgresql(own):
-    programs, port, (cert, key) = (
-        max(Path("/usr/lib/postgresql").glob("*/bin")),
-        free_port(),
-        certificate(own),
-    )
+    programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+    port = free_port()
+    (cert, key) = certificate(own)
     own.run(programs / "initdb", "--no-sync", "--auth=trust", "--username=owner", "data")
     (own.folder / "data/pg_hba.conf").write_text(
         "host all owner all trust\nhostssl all all all scram-sha-256"
@@ -75,7 +73,9 @@ def postgresql(own):
 
 
 def mariadb(own):
-    port, (cert, key), socket = free_port(), certificate(own), f"--socket={own.folder}/socket"
+    port = free_port()
+    (cert, key) = certificate(own)
+    socket = f"--socket={own.folder}/socket"
     storage = ["--no-defaults", f"--datadir={own.folder}/data", "--innodb-log-file-size=8M"]
     own.run("mariadb-install-db", *storage, "--skip-name-resolve", "--auth-root-authentication-method=normal")
     options = ["--bind-address=127.0.0.1", f"--port={port}", f"--ssl-cert={cert}", f"--ssl-key={key}"]
@@ -94,7 +94,9 @@ def mariadb(own):
 
 
 def etcd(own):
-    port, (cert, key), peer = free_port(), certificate(own), f"http://127.0.0.1:{free_port()}"
+    port = free_port()
+    (cert, key) = certificate(own)
+    peer = f"http://127.0.0.1:{free_port()}"
     url = f"https://127.0.0.1:{port}"
     own.start(
         *(
@@ -111,7 +113,8 @@ def etcd(own):
         *("--cert-file", cert, "--key-file", key, "--bcrypt-cost", "4"),
     )
     tls = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=cert))
-    opener, headers = urllib.request.build_opener(urllib.request.ProxyHandler({}), tls), {}
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), tls)
+    headers = {}
 
     def ask(path, **body):
         with opener.open(
@@ -134,7 +137,8 @@ def etcd(own):
 def redis(own, program="redis-server"):
     import redis
 
-    port, (cert, key) = free_port(), certificate(own)
+    port = free_port()
+    (cert, key) = certificate(own)
     own.start(
         *(port, program, "--bind", "127.0.0.1", "--port", "0", "--tls-port", str(port), "--save", ""),
         *("--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no", "--logfile", "log"),
@@ -159,7 +163,8 @@ def valkey(own):
 def mongodb(own):
     from pymongo import MongoClient
 
-    port, (cert, key) = free_port(), certificate(own)
+    port = free_port()
+    (cert, key) = certificate(own)
     (own.folder / "both.pem").write_text(cert.read_text() + key.read_text())
     own.start(
         *(port, "mongod", "--bind_ip", "127.0.0.1", "--port", str(port), "--dbpath", ".", "--nounixsocket"),
@@ -187,7 +192,8 @@ def s3(own):
     from botocore.config import Config
     from botocore.session import Session
 
-    port, (cert, _) = free_port(), certificate(own)
+    port = free_port()
+    (cert, _) = certificate(own)
     variables = [f"MINIO_{name}=off" for name in ("UPDATE", "BROWSER", "CALLHOME_ENABLE")]
     variables += ["MINIO_CI_CD=1", "MINIO_ROOT_USER=ann", f"MINIO_ROOT_PASSWORD={PASSWORD}"]
     server = [

@@ -43,7 +43,9 @@ class Owner(NamedTuple):
 @contextmanager
 def working(owner):
     """Run the owner's application during a block. It must get no error, and the replica must keep up."""
-    is_over, written, errors = threading.Event(), [], []
+    is_over = threading.Event()
+    written = []
+    errors = []
 
     def work():
         for number in count(1):
@@ -69,7 +71,8 @@ def working(owner):
 @contextmanager
 def backing_up(command):
     """Make one backup after the other during a block, and yield the errors of those that fail."""
-    is_over, errors = threading.Event(), []
+    is_over = threading.Event()
+    errors = []
 
     def work():
         while command:

@@ -457,7 +457,8 @@ def test_temporary_credentials_work(splitbrain, own):
     )  # fmt: skip
     own.at_exit(sts.close)
     given = sts.assume_role(RoleArn="arn:minio:iam:::role/any", RoleSessionName="test")["Credentials"]
-    token, secret = given["SessionToken"], {"SPLITBRAIN_PASSWORD": given["SecretAccessKey"]}
+    token = given["SessionToken"]
+    secret = {"SPLITBRAIN_PASSWORD": given["SecretAccessKey"]}
     temporary = f"http://{given['AccessKeyId']}@{url.partition('@')[2]}/shop"
     for at, variables in (
         (f"{temporary}?session_token={token}", secret),
@@ -512,7 +513,8 @@ def test_a_buckets_configuration_is_inspected(answers, hazard):
 
             return answer
 
-    adapter, inspection = RunningS3(), Inspection(Endpoint.parse("http://store/shop"), connections=9)
+    adapter = RunningS3()
+    inspection = Inspection(Endpoint.parse("http://store/shop"), connections=9)
     adapter.guest_prefix = "splitbrain_0123456789ab_"
     adapter.inspect_as_guest(Store(), inspection)
     with pytest.raises(UsageError, match=rf"--accept {hazard}\.$") if hazard else nullcontext():

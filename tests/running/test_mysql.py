@@ -89,7 +89,8 @@ def test_a_replica_that_was_reset_gets_no_write(splitbrain, pair):
 
 def test_a_replica_that_has_lost_its_read_only_is_not_taken_for_promoted(own, pair):
     _, replica = pair
-    replicas, ask = Replicas(), asking(own, replica.url)
+    replicas = Replicas()
+    ask = asking(own, replica.url)
     for setting in ("ON", "OFF"):
         replica.ask(f"SET GLOBAL read_only = {setting}")
         assert isinstance(replicas.answer(ask), Present)
@@ -100,7 +101,8 @@ def test_a_source_of_mariadb_is_seen_or_suspected():
     with servers("mysql") as of_mariadb:
         primary, replica = owners.replicated_mariadb(of_mariadb, "--read-only")
         replica.ask("SET sql_log_bin = 0; CREATE USER bob; GRANT ALL ON test.* TO bob")
-        replicas, ask = Replicas(), asking(of_mariadb, replica.url.replace("ann", "bob"))
+        replicas = Replicas()
+        ask = asking(of_mariadb, replica.url.replace("ann", "bob"))
         assert isinstance(replicas.answer(ask), Present)
         replica.ask("STOP SLAVE; SET GLOBAL read_only = OFF")
         assert isinstance(replicas.answer(ask), Present)

@@ -65,9 +65,11 @@ def web():
         def answer(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             login = base64.b64decode(self.headers.get("Authorization", "").removeprefix("Basic "))
-            status, text = 200, b""
+            status = 200
+            text = b""
             if login.decode() != f"ann:{PASSWORD}":
-                status, text = 401, b"who is " + login
+                status = 401
+                text = b"who is " + login
             elif self.command == "PUT":
                 data[self.path] = body
             elif self.command == "DELETE":

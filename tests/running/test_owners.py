@@ -48,7 +48,8 @@ def test_the_owner_notices_nothing(splitbrain, require, system, user, program):
             )
         # MongoDB's members open connections to each other as they need them.
         states = [owners.ABANDONED, *([] if system == "mongodb" else [owners.ESTABLISHED])]
-        catalogue, connections = owner.catalogue(), owners.connections_to(owner.urls, states)
+        catalogue = owner.catalogue()
+        connections = owners.connections_to(owner.urls, states)
         with owners.working(owner), owners.backing_up(owner.dump) as failed_dumps:
             # A replica may give a stale read, so the verdict is no matter here.
             ended = splitbrain(*run, "--time-limit", 1, "--json")

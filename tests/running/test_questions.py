@@ -28,8 +28,11 @@ class Spoiler:
     """Stands between an inspection and its server. It spoils the questions that match a pattern."""
 
     def __init__(self, refusal, nothing):
-        self._refusal, self._nothing = refusal, nothing
-        self.asked, self.pattern, self.refuses = set(), None, False
+        self._refusal = refusal
+        self._nothing = nothing
+        self.asked = set()
+        self.pattern = None
+        self.refuses = False
 
     def __call__(self, question, ask):
         question = " ".join(question.split())
@@ -71,7 +74,8 @@ def assert_outcomes(url, spoiler, inspect, table):
 def connected(own, adapter, url):
     endpoint = Endpoint.parse(url)
     node = ServerNode("n1", "server", 1, endpoint.host, endpoint.port, "", "", endpoint=endpoint)
-    adapter.guest_prefix, adapter.timeout = "splitbrain_0123456789ab_", 30
+    adapter.guest_prefix = "splitbrain_0123456789ab_"
+    adapter.timeout = 30
     db = adapter.connect(node, 30)
     own.at_exit(adapter.close, db)
     return db
@@ -106,7 +110,8 @@ def test_postgresql():
     import psycopg
 
     with servers("postgres") as own:
-        server, spoiler = PostgreSQL(own), Spoiler(PermissionError("denied"), [])
+        server = PostgreSQL(own)
+        spoiler = Spoiler(PermissionError("denied"), [])
         server.ask("ALTER ROLE ann CONNECTION LIMIT 50; ALTER DATABASE postgres CONNECTION LIMIT 50")
         url = server.url.replace("test@", f"ann:{PASSWORD}@")
         db = own.enter(postgresql.connect(psycopg, Endpoint.parse(url), 30))
@@ -144,7 +149,8 @@ def test_mysql_and_mariadb(require, kind):
 
     require("mariadbd" if kind == "mariadb" else MYSQLD)
     with servers("nobody") as own:
-        server, spoiler = (MariaDB if kind == "mariadb" else MySQL)(own), Spoiler(PermissionError("no"), [])
+        server = (MariaDB if kind == "mariadb" else MySQL)(own)
+        spoiler = Spoiler(PermissionError("no"), [])
         server.ask("CREATE USER bob WITH MAX_USER_CONNECTIONS 50; GRANT ALL ON test.* TO bob")
         if kind == "mysql":  # it has no other proof
             server.ask("GRANT REPLICATION CLIENT ON *.* TO bob")
@@ -192,7 +198,8 @@ def test_redis():
     from splitbrain.running.adapters.valkey import RunningValkey
 
     with servers(None) as own:
-        server, adapter = Redis(own), RunningValkey()
+        server = Redis(own)
+        adapter = RunningValkey()
         spoiler = Spoiler(redis.ResponseError("NOPERM"), None)
         own.enter(server.db.pubsub()).subscribe("__keyevent@0__:set")
         db = connected(own, adapter, server.url)
@@ -220,10 +227,13 @@ def test_etcd():
     from splitbrain.running.adapters.etcd import RunningEtcd
 
     empty = requests.Response()
-    empty.status_code, empty._content = 200, b"{}"
+    empty.status_code = 200
+    empty._content = b"{}"
     with servers(None) as own:
-        [url], adapter = owners.etcd_members(own, 1), RunningEtcd()
-        spoiler, db = Spoiler(PermissionError("Forbidden"), empty), connected(own, adapter, url)
+        [url] = owners.etcd_members(own, 1)
+        adapter = RunningEtcd()
+        spoiler = Spoiler(PermissionError("Forbidden"), empty)
+        db = connected(own, adapter, url)
         send = db.session.request
         db.session.request = lambda how, page, **more: spoiler(page, lambda: send(how, page, **more))
         table = {"status": OTHER_PROOF, "status|metrics": REMARK}
@@ -239,8 +249,10 @@ def test_mongodb(monkeypatch):
     from splitbrain.running.adapters.mongodb import RunningMongoDB
 
     with servers(None) as own:
-        url, adapter = f"mongodb://{owners.mongod(own, 'a')[0]}/shop", RunningMongoDB()
-        spoiler, db = Spoiler(PermissionError("not authorized"), {}), connected(own, adapter, url)
+        url = f"mongodb://{owners.mongod(own, 'a')[0]}/shop"
+        adapter = RunningMongoDB()
+        spoiler = Spoiler(PermissionError("not authorized"), {})
+        db = connected(own, adapter, url)
 
         def spoiled(method):
             return lambda self, *words: spoiler(str(words), lambda: method(self, *words))
@@ -268,10 +280,12 @@ def test_s3():
 
     unclear = {"ResponseMetadata": {"HTTPStatusCode": 400}, "Error": {"Code": "InvalidRequest"}}
     with servers(None) as own:
-        (url, owner), adapter = owners.minio(own), RunningS3()
+        (url, owner) = owners.minio(own)
+        adapter = RunningS3()
         owner.create_bucket(Bucket="shop")
         owner.put_bucket_versioning(Bucket="shop", VersioningConfiguration={"Status": "Enabled"})
-        spoiler, db = Spoiler(ClientError(unclear, "any"), {}), connected(own, adapter, f"{url}/shop")
+        spoiler = Spoiler(ClientError(unclear, "any"), {})
+        db = connected(own, adapter, f"{url}/shop")
         send = db._make_api_call
         db._make_api_call = lambda call, arguments: spoiler(call, lambda: send(call, arguments))
         table = {

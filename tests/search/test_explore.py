@@ -182,7 +182,8 @@ def test_it_ends_when_its_time_is_up(kv):
 @pytest.mark.slow
 def test_a_fault_with_an_aim_hits_nothing_else(fault):
     task = search_task("two-phase-commit", (), Limits(faults=(fault,)), sample=0)
-    space, hit = task.space(), set()
+    space = task.space()
+    hit = set()
     for seed in range(20):
         case = draw(space, seed)
         assert case.faults <= {fault.partition("@")[0]}

@@ -65,7 +65,8 @@ def test_features_are_notes_their_flags_and_their_order():
                 ]
             }
 
-    one, other = features(Seen("voted", "elected")), features(Seen("elected", "voted"))
+    one = features(Seen("voted", "elected"))
+    other = features(Seen("elected", "voted"))
     assert ("voted", ("own", True)) in one & other
     assert one != other
     assert features(Seen("voted", "voted")) == {("voted", ("own", True))}

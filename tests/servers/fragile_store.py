@@ -88,7 +88,8 @@ class TwoRenames(Compacts):
 
 
 def serve(address, style):
-    store, lock = globals()[style](), threading.Lock()
+    store = globals()[style]()
+    lock = threading.Lock()
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
@@ -112,7 +113,10 @@ from splitbrain.servers import Servers  # noqa: E402  the server itself runs wit
 
 
 class Store(Servers):
-    nodes, port, workloads, recovery = 1, PORT, ("read-write",), 1.5
+    nodes = 1
+    port = PORT
+    workloads = ("read-write",)
+    recovery = 1.5
     settings = {"style": "Sound"}
     tolerates = ("kill", "power-cut")
     defaults = {"rate": 100, "concurrency": 2, "workload_options": {"operations_per_key": 10}}

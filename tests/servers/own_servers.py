@@ -18,7 +18,8 @@ class Servers:
     """Starts servers in a folder of their own, as their own user if we are root."""
 
     def __init__(self, user, stack):
-        self._stack, self._user = stack, user if os.geteuid() == 0 else None
+        self._stack = stack
+        self._user = user if os.geteuid() == 0 else None
         self.enter, self.at_exit = stack.enter_context, stack.callback
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         if self._user:
@@ -83,7 +84,8 @@ class PostgreSQL:
 
     def __init__(self, own, *settings):
         self._settings = [f"--{each}" for each in settings]
-        self._own, self._bin = own, max(Path("/usr/lib/postgresql").glob("*/bin"))
+        self._own = own
+        self._bin = max(Path("/usr/lib/postgresql").glob("*/bin"))
         own.run(self._bin / "initdb", "--no-sync", "--auth=trust", "--username=test", "data")
         rules = ["host all ann all scram-sha-256", "host all all all trust", "host replication all all trust"]
         (own.folder / "data/pg_hba.conf").write_text("\n".join(rules))
@@ -110,7 +112,8 @@ class PostgreSQL:
         return self._start("copy")
 
     def pooled(self, size=20):
-        port, target = free_port(), self.url.rpartition(":")[2].partition("/")[0]
+        port = free_port()
+        target = self.url.rpartition(":")[2].partition("/")[0]
         (self._own.folder / "pooler.ini").write_text(
             f"[databases]\npostgres = host=127.0.0.1 port={target} user=test\n[pgbouncer]\nauth_type = any\n"
             f"listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\npool_mode = transaction\n"
@@ -124,7 +127,8 @@ class MariaDB:
     """A server with the database `test`, on which the administrator `ann` needs no password."""
 
     def __init__(self, own, name="data", *settings):
-        self.port, self._socket = free_port(), f"--socket={own.folder}/{name}.socket"
+        self.port = free_port()
+        self._socket = f"--socket={own.folder}/{name}.socket"
         storage = ["--no-defaults", f"--datadir={own.folder}/{name}", f"--tmpdir={own.folder}"]
         storage += ["--innodb-log-file-size=8M", "--skip-name-resolve"]
         own.run("mariadb-install-db", *storage, "--auth-root-authentication-method=normal")
@@ -155,7 +159,8 @@ class MySQL:
     """MySQL 8 or later. The account `ann` has all rights on the database `test`, and may list sources."""
 
     def __init__(self, own, name="data", *settings):
-        self.port, self._socket = free_port(), f"--socket={own.folder}/{name}.socket"
+        self.port = free_port()
+        self._socket = f"--socket={own.folder}/{name}.socket"
         storage = ["--no-defaults", "--innodb-redo-log-capacity=8M", "--innodb-flush-method=nosync"]
         if not (own.folder / "new").exists():
             own.run(MYSQLD, *storage, f"--datadir={own.folder}/new", "--initialize-insecure")
@@ -219,7 +224,8 @@ def proxy(own, port, delay, rewrite=bytes):
                 pump(server, self.request, lambda _data: 0, bytes)
 
     listener = own.enter(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler))
-    listener.daemon_threads, listener.block_on_close = True, False
+    listener.daemon_threads = True
+    listener.block_on_close = False
     threading.Thread(target=listener.serve_forever, args=(0.05,), daemon=True).start()
     own.at_exit(listener.shutdown)
     return listener.server_address[1]

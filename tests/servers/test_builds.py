@@ -82,7 +82,8 @@ def _own_state(tmp_path, monkeypatch):
 def build_image(layout, program, *config, at="usr/bin/reporter"):
     """Make an image of a program and its libraries, and return its reference. `config` is for umoci."""
     needs(*TOOLS)
-    root, image = layout.with_suffix(".root"), f"{layout}:tag"
+    root = layout.with_suffix(".root")
+    image = f"{layout}:tag"
     said = subprocess.run(["ldd", program], capture_output=True, text=True, check=False).stdout
     loader = re.search(rb"/lib[\w/]*/ld-[\w.-]+", program.read_bytes())[0].decode()
     files = {each.lstrip("/"): each for each in (*re.findall(r"=> (/\S+)", said), loader)} | {at: program}
@@ -280,10 +281,8 @@ def test_an_image_is_pulled_once_and_for_a_stored_run_only_when_allowed(
     here, tmp_path, monkeypatch, capsys, wait_until
 ):
     monkeypatch.setenv("HOME", str(tmp_path))
-    layout, adapter = (
-        build_image(tmp_path / "layout", here / "v1/bin/reporter"),
-        f"{here}/adapter.py:Reporter",
-    )
+    layout = build_image(tmp_path / "layout", here / "v1/bin/reporter")
+    adapter = f"{here}/adapter.py:Reporter"
     with registry(tmp_path, wait_until) as address:
         name = f"{address}/team/reporter:1"
         subprocess.run(["skopeo", "copy", "--quiet", layout, f"docker://{name}"], check=True)
@@ -304,7 +303,8 @@ def test_an_image_is_pulled_once_and_for_a_stored_run_only_when_allowed(
 
 
 def test_an_image_with_layers_in_zstd_is_unpacked(here, tmp_path):
-    source, packed = build_image(tmp_path / "gzip", here / "v1/bin/reporter"), f"oci:{tmp_path}/zstd:tag"
+    source = build_image(tmp_path / "gzip", here / "v1/bin/reporter")
+    packed = f"oci:{tmp_path}/zstd:tag"
     subprocess.run(["skopeo", "copy", "-q", "--dest-decompress", source, f"dir:{tmp_path}/plain"], check=True)
     command = ["skopeo", "copy", "-q", "--dest-compress-format=zstd", f"dir:{tmp_path}/plain", packed]
     subprocess.run(command, check=True)

@@ -115,7 +115,8 @@ def test_a_pause_and_a_kill_reach_a_child_that_left_the_process_group(pair, wait
     counter = Path(pair.state("n1")["counter"])
 
     def stands_still():
-        size, other = counter.stat().st_size, Path(pair.state("n2")["counter"])
+        size = counter.stat().st_size
+        other = Path(pair.state("n2")["counter"])
         goal = other.stat().st_size + 10
         wait_until(lambda: other.stat().st_size >= goal)
         return counter.stat().st_size == size

@@ -45,7 +45,8 @@ def test_a_power_cut_counts_if_it_reaches_some_data(fuse, judged, tmp_path, targ
 
 def test_a_disk_that_dies_makes_the_run_unknown(fuse, started, tmp_path, wait_until):
     faults = plan(tmp_path, {"fault": "power-cut", "at": 50, "for": 1}, duration=60)
-    run, history = started(f"{TOY}:Toy", "--plan", faults), tmp_path / "store/toy/latest/history.jsonl"
+    run = started(f"{TOY}:Toy", "--plan", faults)
+    history = tmp_path / "store/toy/latest/history.jsonl"
     wait_until(lambda: history.exists() and history.stat().st_size)
     disk = next(
         pid for pid in descendants(run.pid) if b"\0disk\0" in Path(f"/proc/{pid}/cmdline").read_bytes()

@@ -18,7 +18,9 @@ from pathlib import Path
 PORT = 7070
 address, mode, *peers = sys.argv[1:]
 counter = Path(os.environ["HOME"], "counter")
-registers, heard, lock = {}, {}, threading.Lock()
+registers = {}
+heard = {}
+lock = threading.Lock()
 
 
 def count():

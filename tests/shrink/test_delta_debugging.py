@@ -16,7 +16,8 @@ def case_of(items):
 
 def answer(steps, fails, items=lambda case: case.settings["items"]):
     """Run a pass against a predicate on (seed, items); return the last case that failed and how many ran."""
-    best, tried = None, 0
+    best = None
+    tried = 0
     try:
         batch = next(steps)
         while True:
@@ -24,7 +25,8 @@ def answer(steps, fails, items=lambda case: case.settings["items"]):
             for number, case in enumerate(batch):
                 tried += 1
                 if fails(case.seed, items(case)):
-                    found, best = number, case
+                    found = number
+                    best = case
                     break
             batch = steps.send(found)
     except StopIteration:

@@ -39,7 +39,8 @@ def test_a_message_that_is_left_out_never_arrives():
 
 def test_a_timer_is_held_until_its_step_but_never_fires_early():
     first = steps_in(WHOLE, TimerStep)[0]
-    late, early = first._replace(time=first.time + 1_000), first._replace(time=first.time - 1_000)
+    late = first._replace(time=first.time + 1_000)
+    early = first._replace(time=first.time - 1_000)
     assert steps_in(replace(WHOLE, steps=Steps(timers=(late,))), TimerStep) == [late]
     assert steps_in(replace(WHOLE, steps=Steps(timers=(early,))), TimerStep) == []
 

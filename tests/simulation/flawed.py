@@ -13,7 +13,9 @@ class Store(Node):
 
 
 class Unreadable(System):
-    name, summary, workloads = "unreadable", "keeps nothing, and refuses every read", ("read-write",)
+    name = "unreadable"
+    summary = "keeps nothing, and refuses every read"
+    workloads = ("read-write",)
     roles = {"store": Role(Store)}
 
 
@@ -22,7 +24,8 @@ class WriteOnly(Unreadable):
 
 
 class Raising(Promise):
-    name, summary = "raising", "can't be checked"
+    name = "raising"
+    summary = "can't be checked"
 
     def check(self, run):
         raise ValueError("a mistake in the property")

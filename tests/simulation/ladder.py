@@ -9,7 +9,9 @@ class Store(Node):
     """Climbs a rung whenever it crashes right after one of a few special operations. At the top it raises."""
 
     def setup(self):
-        self.machine, self.rung, self.is_ready = KeyValueMachine(), 0, False
+        self.machine = KeyValueMachine()
+        self.rung = 0
+        self.is_ready = False
 
     def started(self):
         if self.is_ready:
@@ -18,7 +20,8 @@ class Store(Node):
         assert self.rung < TOP, "the top is reached"
 
     def wrote_rung(self):
-        self.rung, self.is_ready = self.rung + 1, False
+        self.rung = self.rung + 1
+        self.is_ready = False
 
     def serve_any(self, request, operation):
         self.persist("operation", request=request, operation=operation, ready=self.random.random() < 0.1)

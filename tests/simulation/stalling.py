@@ -7,7 +7,9 @@ from splitbrain.systems.quorum_kv.replica import Replica
 
 class Tiring(Node):
     def setup(self):
-        self.machine, self.replies, self.lag = KeyValueMachine(), [], 0.001
+        self.machine = KeyValueMachine()
+        self.replies = []
+        self.lag = 0.001
 
     def started(self):
         self.timer("tired", delay=2.0)
@@ -24,8 +26,10 @@ class Tiring(Node):
 
 
 class Lagging(System):
-    name, summary = "lagging", "a store whose answers come to take `lag` seconds"
-    recovery, settings = 1.0, {"lag": 0.4}
+    name = "lagging"
+    summary = "a store whose answers come to take `lag` seconds"
+    recovery = 1.0
+    settings = {"lag": 0.4}
     roles = {"store": Role(Tiring, 1, fixed=True)}
 
 
@@ -44,5 +48,7 @@ class Sulking(Replica):
 
 
 class OneStuck(QuorumKv):
-    name, bugs, variations = "one-stuck", (), {}
+    name = "one-stuck"
+    bugs = ()
+    variations = {}
     roles = {"replica": Role(Sulking, 3)}

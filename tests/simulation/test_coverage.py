@@ -61,7 +61,8 @@ def test_a_rule_that_a_bug_breaks_is_still_that_rule():
 def test_measuring_changes_nothing(parted):
     chosen = case(ALONE, PAUSE)
     resolved = resolve(chosen)
-    plain, (measured, _) = simulate(chosen, resolved), measure(chosen, resolved)
+    plain = simulate(chosen, resolved)
+    (measured, _) = measure(chosen, resolved)
     assert (plain.steps, plain.lines, plain.ended) == (measured.steps, measured.lines, measured.ended)
 
 
@@ -107,7 +108,8 @@ def test_every_call_of_a_rule_is_counted():
 
 
 def test_coverages_add_up():
-    calm, killed = Under("kv", NO_FAULT), Under("kv", "kill")
+    calm = Under("kv", NO_FAULT)
+    killed = Under("kv", "kill")
     one = Coverage(1, {"a": {calm: 2}, "b": {}}, {"n": {calm: 1}})
     other = Coverage(2, {"a": {calm: 1, killed: 4}, "b": {}}, {}, {"m": {}})
     total = merge([one, other])

@@ -55,10 +55,8 @@ def mariadb(require):
     """The port of a server with the database `test`."""
     require("mariadbd")
     with servers("mysql") as own:
-        storage, port = (
-            ["--no-defaults", f"--datadir={own.folder}/data", "--innodb-log-file-size=8M"],
-            free_port(),
-        )
+        storage = ["--no-defaults", f"--datadir={own.folder}/data", "--innodb-log-file-size=8M"]
+        port = free_port()
         own.run("mariadb-install-db", *storage, "--skip-name-resolve")
         options = ["--bind-address=127.0.0.1", f"--port={port}", f"--socket={own.folder}/socket"]
         own.start(port, "/usr/sbin/mariadbd", *storage, *options, "--skip-grant-tables", stop=15)

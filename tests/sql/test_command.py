@@ -122,7 +122,9 @@ def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypa
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     monkeypatch.setattr("splitbrain.running.leftovers.SILENCE_SECONDS", 0)
-    ours, with_other_columns, old = new_data_name(), new_data_name(), "splitbrain_202612300408"
+    ours = new_data_name()
+    with_other_columns = new_data_name()
+    old = "splitbrain_202612300408"
     with closing(sqlite3.connect(shop, isolation_level=None)) as db:
         for table in (ours, f"{ours}_2", f"{ours}_backup", old, f"{old}_results"):
             db.execute(f"CREATE TABLE {table} (id, k, v)")
@@ -185,7 +187,9 @@ def test_a_driver_without_autocommit_will_do():
     from splitbrain.sql.database import open_database
 
     class Plain(Engine):
-        name, begin, in_a_file = "plain", ("BEGIN",), True
+        name = "plain"
+        begin = ("BEGIN",)
+        in_a_file = True
 
         def connect(self, endpoint):
             return sqlite3.connect(endpoint.path)
@@ -208,7 +212,9 @@ def test_so_will_one_that_refuses_to_commit_nothing_and_explains_itself_in_later
             super().commit()
 
     class Mine(Engine):
-        name, begin, in_a_file = "mine", ("BEGIN",), True
+        name = "mine"
+        begin = ("BEGIN",)
+        in_a_file = True
 
         def connect(self, endpoint):
             return sqlite3.connect(endpoint.path, factory=Fussy)

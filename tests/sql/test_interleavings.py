@@ -40,7 +40,8 @@ def test_a_write_that_is_overtaken_because_it_is_slow_does_not_count():
 class Refusing(SQLite):
     """Once it has an `error`, it gives that for each statement that begins with one of some `words`."""
 
-    error, words = None, ("UPDATE", "INSERT", "DELETE")
+    error = None
+    words = ("UPDATE", "INSERT", "DELETE")
 
     def execute(self, db, cursor, statement):
         if self.error and db.in_transaction and statement.startswith(self.words):

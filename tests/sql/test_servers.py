@@ -50,7 +50,8 @@ def paste(script, client, stack):
 
     lines = [*setup, *columns[1:], *afterwards]
     for line, following in zip(lines, [*lines[1:], ""], strict=True):
-        own, text = clients[(len(line) - len(line.lstrip())) // COLUMN_WIDTH], line.strip()
+        own = clients[(len(line) - len(line.lstrip())) // COLUMN_WIDTH]
+        text = line.strip()
         said = following.strip().removeprefix("-- ") if following.strip().startswith("--") else ""
         if text.startswith("-- goes on"):
             said = text.partition(": ")[2]
@@ -140,11 +141,13 @@ def test_a_reader_on_a_hot_standby_shows_the_read_only_anomaly(splitbrain, postg
 def test_the_password_is_nowhere_and_a_stored_run_contacts_nothing_unless_allowed(
     splitbrain, postgresql, tmp_path
 ):
-    secret, shown = postgresql.password, postgresql.url.replace("test@", "ann@")
+    secret = postgresql.password
+    shown = postgresql.url.replace("test@", "ann@")
     url = shown.replace("ann@", f"ann:{secret}@")
     found = splitbrain("sql", url, "--level", "read-committed", "--runs", 9, "--json")
     witness = found.cells["READ COMMITTED"]["G-single"]["witness"]
-    refused, wrong = splitbrain("replay", witness["run"]), splitbrain("sql", url.replace("@", "x@"))
+    refused = splitbrain("replay", witness["run"])
+    wrong = splitbrain("sql", url.replace("@", "x@"))
     assert (refused.code, wrong.code) == (64, 64)
     assert f"--allow {shown}" in refused.err
     assert "authentication failed" in wrong.err

@@ -15,9 +15,11 @@ BLOCK = 4
 
 class Blocks(Servers):
     nodes = {"redis": ServerRole(port=6379)}
-    workloads, promises = (f"{__file__}:Drawing",), (f"{__file__}:DrawnOnce",)
+    workloads = (f"{__file__}:Drawing",)
+    promises = (f"{__file__}:DrawnOnce",)
     settings = {"falls_back": False}
-    end, left = None, 0
+    end = None
+    left = 0
 
     def start(self, node):
         return ["redis-server", "--protected-mode", "no", "--save", "", "--bind", node.address]
@@ -39,14 +41,18 @@ class Blocks(Servers):
 
 
 class Drawing(Workload):
-    name, summary, functions = "drawing", "draw numbers", ("draw",)
+    name = "drawing"
+    summary = "draw numbers"
+    functions = ("draw",)
 
     def generator(self, options, random):
         return gen.cycle([{"f": "draw", "key": f"k{number}"} for number in range(500)])
 
 
 class DrawnOnce(Promise):
-    name, summary, method = "drawn-once", "no number is drawn twice", "operations"
+    name = "drawn-once"
+    summary = "no number is drawn twice"
+    method = "operations"
 
     def check(self, run):
         first = {}

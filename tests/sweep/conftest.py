@@ -30,7 +30,8 @@ def learn(monkeypatch):
     def learned(program, tick=None, workload="Orders", faults=("lose-reply",), nodes=1, system="Shop"):
         usual, calls = shop(system, workload, nodes)
         monkeypatch.setattr(messages, "calls_of", lambda _: copy(calls))
-        steps, runs = messages.MessageSteps(usual, faults, None), 0
+        steps = messages.MessageSteps(usual, faults, None)
+        runs = 0
         while (plan := steps.next_baseline()) is not None:
             runs += 1
             log = Wire(program, tick).run(plan.trials)

@@ -7,14 +7,17 @@ from splitbrain.workloads import Workload
 
 
 class Orders(Workload):
-    name, summary, functions = "orders", "one operation", ("order",)
+    name = "orders"
+    summary = "one operation"
+    functions = ("order",)
 
     def generator(self, options, random):
         return gen.cycle([{"f": f, "key": f"k{number}"} for number in range(99) for f in self.functions])
 
 
 class Parcels(Orders):
-    name, functions = "parcels", ("create", "pay", "ship")
+    name = "parcels"
+    functions = ("create", "pay", "ship")
 
 
 class FewKeys(Orders):
@@ -32,7 +35,9 @@ class OnePerKey(Orders):
 
 
 class Anything(Promise):
-    name, summary, method = "anything", "all is allowed", "operations"
+    name = "anything"
+    summary = "all is allowed"
+    method = "operations"
 
     def check(self, run):
         return ()

@@ -24,7 +24,8 @@ class OnRedis(Servers):
 
 class Queue(OnRedis):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(after="redis")}
-    workloads, settings = ("background-jobs",), {"style": "sound"}
+    workloads = ("background-jobs",)
+    settings = {"style": "sound"}
     defaults = {"workload_options": {"patience": 6}}
 
     def submit(self, db, job):
@@ -34,7 +35,8 @@ class Queue(OnRedis):
 class Locked(OnRedis):
     """Registers under a lock that expires. The library is in the clients."""
 
-    nodes, workloads = {"redis": ServerRole(port=6379)}, ("register",)
+    nodes = {"redis": ServerRole(port=6379)}
+    workloads = ("register",)
 
     def lock(self, db, key):
         while not db.set(f"lock:{key}", 1, nx=True, px=3000):

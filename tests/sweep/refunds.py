@@ -18,7 +18,8 @@ from splitbrain.workloads import Workload
 
 class Refunds(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(after="redis")}
-    workloads, promises = (f"{__file__}:Refunding",), (f"{__file__}:RefundedOnce",)
+    workloads = (f"{__file__}:Refunding",)
+    promises = (f"{__file__}:RefundedOnce",)
     settings = {"retries": False}
 
     def start(self, node):
@@ -46,14 +47,18 @@ class Refunds(Servers):
 
 
 class Refunding(Workload):
-    name, summary, functions = "refunding", "order, refund and count", ("order", "refund", "refunds")
+    name = "refunding"
+    summary = "order, refund and count"
+    functions = ("order", "refund", "refunds")
 
     def generator(self, options, random):
         return gen.cycle([{"f": f, "key": f"k{number}"} for number in range(500) for f in self.functions])
 
 
 class RefundedOnce(Promise):
-    name, summary, method = "refunded-once", "a request refunds at most once", "operations"
+    name = "refunded-once"
+    summary = "a request refunds at most once"
+    method = "operations"
 
     def check(self, run):
         asked = Counter(op.key for op in run.operations if op.f == "refund")

@@ -39,7 +39,9 @@ RIGHT = {
 class Model(Steps):
     """Each experiment's `fault` says what it does."""
 
-    per_run, own_gate, tiers = 5, "reached", ("first", "second")
+    per_run = 5
+    own_gate = "reached"
+    tiers = ("first", "second")
 
     def extent(self, experiments):
         return "All were struck."
@@ -147,7 +149,8 @@ def test_a_violation_that_no_experiment_shows_alone_is_reported_without_a_cause(
 
 
 def test_a_sweep_resumes_where_it_was_cut_short_but_not_with_other_code(tmp_path):
-    file, grid = tmp_path / "sweep.json", grid_of(["harmless"] * 10, Grid)
+    file = tmp_path / "sweep.json"
+    grid = grid_of(["harmless"] * 10, Grid)
     grid.baselines.append("baseline")
     (tmp_path / "baseline").mkdir()
     for name in ("run.json", "verdict.json"):

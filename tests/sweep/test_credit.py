@@ -108,7 +108,8 @@ def test_a_pass_counts_the_kinds_that_were_struck_and_the_calls_on_a_key(learn):
     learned = learn(program, lambda wire: wire.ask("RPOP jobs", NIL, "worker"), faults=("lose-request",))
     assert learned.sweep.extent(learned.experiments).startswith("0 of 3 kinds")
     for experiment, seen in zip(learned.experiments, learned.attempt(learned.experiments)[0], strict=True):
-        experiment.result, experiment.struck_reply = Result.OK, seen.struck_reply
+        experiment.result = Result.OK
+        experiment.struck_reply = seen.struck_reply
     assert learned.sweep.extent(learned.experiments) == (
         "1 of 3 kinds of message were hit by a fault, with at most 2 calls on a key. "
         "No fault was injected at 1 kind that the cluster also sends by itself."
@@ -121,7 +122,8 @@ def test_a_lost_reply_that_may_have_met_a_spent_retry_budget_gets_a_fresh_cluste
 ):
     learned = learn(lambda wire, f, key: wire.ask(f"SET {key} 1"))
     write = {"asker": "app", "asked": "redis", "label": "SET ?", "node": "app", "sent": 1, "may_write": True}
-    lost, again = Message(**write, fault="lose-reply"), Message(**write, faults_before=1)
+    lost = Message(**write, fault="lose-reply")
+    again = Message(**write, faults_before=1)
     first, second = learned.experiments
     records = [TrialRecord(began=1, struck=1, messages=[lost, *[again] * count]) for count in retries]
     assert [seen.is_tentative for seen in learned.observe([first, second], *records)] == [False, is_tentative]

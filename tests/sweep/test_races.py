@@ -49,7 +49,8 @@ def test_only_a_rival_that_was_turned_away_begins_late(learned):
 def test_failed_rivals_are_counted_and_one_that_never_got_in_is_a_doubt(learned, got_in_once):
     trials = [experiment for experiment in learned.experiments if experiment.rival == "order"]
     for experiment in trials:
-        experiment.result, experiment.rival_failed = Result.OK, True
+        experiment.result = Result.OK
+        experiment.rival_failed = True
     trials[0].rival_failed = not got_in_once
     assert bool(learned.sweep.doubts_on(trials)) == (not got_in_once)
     assert f"In {len(trials) - got_in_once} of the trials" in learned.sweep.caveats(trials)[0]

@@ -48,7 +48,8 @@ def test_a_generated_statement_is_shown_as_its_verb_and_table(step, shown):
 
 
 def test_a_long_race_is_cut_to_the_messages_that_use_the_held_data():
-    link, write = {"asker": "app", "asked": "db"}, 'UPDATE "stock" SET "n" = ? WHERE "stock"."id" = ?'
+    link = {"asker": "app", "asked": "db"}
+    write = 'UPDATE "stock" SET "n" = ? WHERE "stock"."id" = ?'
     labels = [(f'SELECT {COLUMNS} FROM "{table}"', table) for table in ("stock", *["users"] * 10)]
     messages = [
         {**link, "node": node, "label": label, "touches": [table], "side": side}

@@ -72,7 +72,8 @@ def test_the_first_write_of_a_timer_on_a_new_cluster_is_not_taken_for_the_jobs(l
     def tick(wire):
         wire.ask("SADD done probe", peer="worker")
 
-    learned, disturbed = learn(program, tick), partial(program, meets_timer=True)
+    learned = learn(program, tick)
+    disturbed = partial(program, meets_timer=True)
     [seen], [record] = learned.attempt(learned.at("SADD done"), disturbed)
     writes = [one for one in (*record.messages, *record.others) if one.label == "SADD done"]
     assert (seen.is_reached, [bool(one.fault) for one in writes[:2]]) == (True, [False, True])

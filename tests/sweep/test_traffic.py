@@ -41,7 +41,8 @@ class Wire:
         return record
 
     def passes(self, data, *, is_reply=False):
-        before, where = self.answers, {"node": "redis", "peer": "w1", "connection": 1}
+        before = self.answers
+        where = {"node": "redis", "peer": "w1", "connection": 1}
         self.traffic.heard({**where, "is_reply": is_reply, "data": base64.b64encode(data)})
         return self.answers > before
 
@@ -64,7 +65,10 @@ def test_a_fault_strikes_its_occurrence_in_its_direction(fault, request_passes):
 
 
 def test_a_poll_is_a_step_only_when_it_fetches_the_job_of_this_trial_by_whatever_id():
-    wire, old, new, pop = Wire(), str(uuid.uuid4()), str(uuid.uuid4()), resp("RPOP", "jobs")
+    wire = Wire()
+    old = str(uuid.uuid4())
+    new = str(uuid.uuid4())
+    pop = resp("RPOP", "jobs")
     first = wire.trial(1)
     wire.exchange(pop)
     polling = Polling(first.messages)

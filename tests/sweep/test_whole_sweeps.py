@@ -140,7 +140,8 @@ def test_a_lock_fails_only_past_its_lease_and_a_missed_step_is_no_pass(
 
 @pytest.mark.parametrize(("timeout", "says"), [(20, "LIN"), (1.2, "gave up on the held message")])
 def test_a_slow_rival_runs_to_its_end_or_the_trial_is_no_pass(on_redis, tmp_path, timeout, says):
-    system, setting = f"{on_redis}:Slow", f"--setting=timeout={timeout}"
+    system = f"{on_redis}:Slow"
+    setting = f"--setting=timeout={timeout}"
     verdict = race_of_cas(system, {"fault": "hold-reply"}, "GET value:?", setting, takes=2.5, folder=tmp_path)
     assert verdict["valid"] is not True
     assert says in json.dumps([verdict["violations"], verdict["gates"]])
@@ -229,7 +230,8 @@ def test_a_store_that_compacts_with_one_rename_passes_at_every_point(fuse, tmp_p
 @pytest.mark.nightly
 def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgresql, tmp_path):
     shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
-    service, connect = tmp_path / "service.py", 'psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)'
+    service = tmp_path / "service.py"
+    connect = 'psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)'
     shared = f"from contextlib import nullcontext\nDB = {connect}\ndef redeem"
     service.write_text(service.read_text().replace(connect, "nullcontext(DB)").replace("def redeem", shared))
     verdict = sweep("./coupons.py:Coupons", "--faults=lose-request", "--runs=6", folder=tmp_path)

@@ -15,7 +15,8 @@ from tests.sweep.test_traffic import resp
 
 OK = b"+OK\r\n"
 REST_TICKS, TICK_NS, STEP_NS = 3, 10**9, 10**7
-ADAPTER, ROLES = Path(__file__).with_name("made_up_shop.py"), ("app", "worker", "redis")
+ADAPTER = Path(__file__).with_name("made_up_shop.py")
+ROLES = ("app", "worker", "redis")
 
 
 class Wire:
@@ -26,10 +27,14 @@ class Wire:
     """
 
     def __init__(self, program, tick):
-        self.program, self.at_rest, self.log = program, tick, TrialLog()
+        self.program = program
+        self.at_rest = tick
+        self.log = TrialLog()
         self.now = count(1, STEP_NS).__next__
         self.traffic = Traffic(self.log, {role: role for role in ROLES}, self.now, lambda *_, **__: None)
-        self.state, self.calls, self.afterwards = {}, Counter(), []
+        self.state = {}
+        self.calls = Counter()
+        self.afterwards = []
         self.connections = count(1000)
 
     def work_in_the_background(self):
@@ -73,7 +78,8 @@ class Wire:
         for number, trial in enumerate(trials):
             self.traffic.end()
             if trial.rest or (trial.listens and not has_listened):
-                has_listened, before = True, len(self.log.between)
+                has_listened = True
+                before = len(self.log.between)
                 for _ in range(REST_TICKS):
                     self.tick()
                 self.log.idle += self.log.between[before:]
@@ -88,7 +94,8 @@ class Wire:
             for _ in range(1 + trial.repeats * bool(trial.faults)):
                 if not record.struck:
                     self.traffic.count_anew()
-                    record.result, record.completed = self.call(trial.operation), self.now()
+                    record.result = self.call(trial.operation)
+                    record.completed = self.now()
             self.work_in_the_background()
             self.traffic.disarm()
             if trial.rival is not None:

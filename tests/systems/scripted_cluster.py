@@ -73,7 +73,8 @@ class ScriptedCluster:
 
     def operate(self, name, f, argument, **fields):
         self.requests += 1
-        client, entry = f"c{self.requests}", {"process": self.requests, "f": f, "value": argument}
+        client = f"c{self.requests}"
+        entry = {"process": self.requests, "f": f, "value": argument}
         self.waiting[client] = entry
         self.history.append({"type": "invoke", **entry})
         self.nodes[name].hear(client, f, msg_id=1, key=self.key, **fields)
@@ -109,13 +110,16 @@ class ScriptedCluster:
 
     def collect(self, name):
         """Take a node's notes and answers, and return its messages."""
-        one, notes = self.nodes[name].sync().wait(0).sync(), self.notes[name]
+        one = self.nodes[name].sync().wait(0).sync()
+        notes = self.notes[name]
         for kind, fields in one.notes:
             notes.append(NodeNote(name, len(notes), 0, kind, frozen(fields)))
         for client, _, answer in one.replies:
             self.complete(client, answer)
         sent = [(name, dest, frozen(body)) for dest, body in one.sent]
-        one.notes, one.replies, one.sent = [], [], []
+        one.notes = []
+        one.replies = []
+        one.sent = []
         return sent
 
     def carry(self, src, dest, body):

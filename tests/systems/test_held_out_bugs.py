@@ -199,7 +199,8 @@ def buggy_system(name):
 @pytest.mark.nightly
 @each_bug
 def test_only_the_system_with_the_bug_fails_its_schedule(name):
-    buggy, schedule = buggy_system(name), globals()[name]
+    buggy = buggy_system(name)
+    schedule = globals()[name]
     assert schedule(buggy)
     assert not schedule(buggy.__base__)
 

@@ -196,9 +196,11 @@ def test_the_correct_system_passes_the_same_schedule(schedule):
 def test_the_bug_does_not_show_without_faults(schedule):
     system = buggy(schedule.__name__)
     if issubclass(system, RaftSystem):
-        cluster, leader = led_by_n1(system, 5, snapshot_after=3), "n1"
+        cluster = led_by_n1(system, 5, snapshot_after=3)
+        leader = "n1"
     else:
-        cluster, leader = sharded(system, snapshot_after=3), "replica1-1"
+        cluster = sharded(system, snapshot_after=3)
+        leader = "replica1-1"
     for value in range(2, 6):
         cluster.write(leader, value)
         cluster.read(leader)

@@ -26,7 +26,8 @@ def test_only_what_is_new_follows_the_last_note_that_was_known():
 
 
 def test_the_timers_that_a_replay_sets_between_its_notes_stay():
-    effects, known = [effect for note in replay(range(128)) for effect in (note, SetTimer("vote", 0))], set()
+    effects = [effect for note in replay(range(128)) for effect in (note, SetTimer("vote", 0))]
+    known = set()
     without_known_repeats(effects, known)
     assert Counter(map(type, without_known_repeats(effects, known))) == {Note: 2, SetTimer: 128}
 

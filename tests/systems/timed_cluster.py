@@ -18,7 +18,10 @@ def copy(value):
 
 class Host:
     def __init__(self):
-        self.node, self.records, self.pending, self.life = None, [], [], 0
+        self.node = None
+        self.records = []
+        self.pending = []
+        self.life = 0
 
     def store(self, up_to):
         while self.pending and self.pending[0].id <= up_to:
@@ -33,12 +36,18 @@ class TimedCluster:
     """`latency(src, dest, body)` gives seconds, or None to lose the message. `sync(name)` gives seconds."""
 
     def __init__(self, system, counts=None, seed=1, bugs=(), **settings):
-        self.members, self.classes = system.members(counts, settings), node_classes(system, bugs)
+        self.members = system.members(counts, settings)
+        self.classes = node_classes(system, bugs)
         self.hosts = {member.name: Host() for member in self.members}
-        self.seed, self.time, self.queue, self.order = seed, 0.0, [], itertools.count()
+        self.seed = seed
+        self.time = 0.0
+        self.queue = []
+        self.order = itertools.count()
         self.latency = lambda src, dest, body: 0.001
         self.sync = lambda name: 0.0005
-        self.cut, self.notes, self.answers = set(), [], {}
+        self.cut = set()
+        self.notes = []
+        self.answers = {}
         for name in self.hosts:
             self.start(name)
 
@@ -46,8 +55,11 @@ class TimedCluster:
         return self.hosts[name].node
 
     def start(self, name):
-        host, me = self.hosts[name], next(member for member in self.members if member.name == name)
-        host.node, host.outbox, host.timers = self.classes[me.role](me, self.members), Outbox(copy), {}
+        host = self.hosts[name]
+        me = next(member for member in self.members if member.name == name)
+        host.node = self.classes[me.role](me, self.members)
+        host.outbox = Outbox(copy)
+        host.timers = {}
         self.step(
             name,
             contract.Started(
@@ -58,7 +70,9 @@ class TimedCluster:
     def kill(self, name, *, power=False):
         host = self.hosts[name]
         host.store(-1 if power else float("inf"))
-        host.node, host.pending, host.life = None, [], host.life + 1
+        host.node = None
+        host.pending = []
+        host.life = host.life + 1
 
     def restart(self, name, *, power=False):
         self.kill(name, power=power)
@@ -103,19 +117,21 @@ class TimedCluster:
         heapq.heappush(self.queue, (self.time + seconds, next(self.order), action, arguments))
 
     def step(self, name, event):
-        host, now = self.hosts[name], round(self.time * contract.SECOND)
-        for effect in host.node.step(event, contract.Now(now, now)) if host.node else ():
-            if isinstance(effect, (contract.Persist, contract.Replace)):
-                host.outbox.write(effect.id)
-                host.pending.append(effect)
-                self.later(self.sync(name), self.synced, name, host.life, effect.id)
-            elif isinstance(effect, contract.SetTimer):
-                host.timers[effect.name] = mark = next(self.order)
-                self.later(effect.delay / contract.SECOND, self.fire, name, effect.name, mark)
-            elif isinstance(effect, contract.CancelTimer):
-                host.timers.pop(effect.name, None)
-            elif not host.outbox.holds(effect):
-                self.perform(name, effect)
+        host = self.hosts[name]
+        now = round(self.time * contract.SECOND)
+        if host.node:
+            for effect in host.node.step(event, contract.Now(now, now)):
+                if isinstance(effect, (contract.Persist, contract.Replace)):
+                    host.outbox.write(effect.id)
+                    host.pending.append(effect)
+                    self.later(self.sync(name), self.synced, name, host.life, effect.id)
+                elif isinstance(effect, contract.SetTimer):
+                    host.timers[effect.name] = mark = next(self.order)
+                    self.later(effect.delay / contract.SECOND, self.fire, name, effect.name, mark)
+                elif isinstance(effect, contract.CancelTimer):
+                    host.timers.pop(effect.name, None)
+                elif not host.outbox.holds(effect):
+                    self.perform(name, effect)
 
     def fire(self, name, timer, mark):
         if self.hosts[name].timers.get(timer) == mark:

@@ -70,7 +70,8 @@ def links(text):
 
 @pytest.mark.slow
 def test_every_link_leads_to_a_page_that_counts_as_many_runs_as_it_said(site):
-    seen, waiting = {"/"}, ["/"]
+    seen = {"/"}
+    waiting = ["/"]
     while waiting:
         page = site.page(waiting.pop())
         assert page.status == 200

@@ -11,7 +11,9 @@ from splitbrain.workloads.background_jobs import BackgroundJobs
 
 @pytest.mark.parametrize(("job", "gives_up_after"), [("job-1{}", 13), ("job-1", 9), ("drain-1", 6)])
 def test_old_jobs_make_the_drain_wait_longer_but_not_one_job_for_ever_nor_new_ones(job, gives_up_after):
-    workload, options, context = BackgroundJobs(), {"patience": 5}, Context.start(1)
+    workload = BackgroundJobs()
+    options = {"patience": 5}
+    context = Context.start(1)
     submits = workload.generator(options, Random(0))
     submits.after(Completion(Invocation("submit", None, "job-2", 0, 0), "ok", None, 0))
     drain = workload.final_generator(options, Random(0))
@@ -26,7 +28,9 @@ def test_old_jobs_make_the_drain_wait_longer_but_not_one_job_for_ever_nor_new_on
 
 def drained(ends):
     """Return the drain's last answer and its jobs. `ends` says whether a job ends."""
-    workload, context, submitted = BackgroundJobs(), Context.start(1), []
+    workload = BackgroundJobs()
+    context = Context.start(1)
+    submitted = []
     workload.take_note("worker1", "job-end", {"job": "job-1"})
     drain = workload.final_generator({"patience": 5}, Random(0))
     for second in range(1, 20):

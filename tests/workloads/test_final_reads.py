@@ -54,7 +54,8 @@ def test_a_client_whose_node_never_returns_keeps_no_other_from_reading():
 
 
 def test_the_drain_outlasts_errors_and_waits_for_a_message_that_is_delivered_again():
-    queue, held_back = deque(range(500)), [500]
+    queue = deque(range(500))
+    held_back = [500]
 
     def answer(invocation):
         if invocation.f == "enqueue":
@@ -88,7 +89,8 @@ def test_a_drain_that_gets_one_message_again_and_again_ends_and_the_verdict_name
 
 @pytest.mark.parametrize(("lag", "rounds"), [(0, 1), (4, 3), (99, 9)])
 def test_final_reads_are_repeated_until_the_replica_has_caught_up_or_its_time_has_passed(lag, rounds):
-    workload, added = SetWorkload(), []
+    workload = SetWorkload()
+    added = []
     workload.catch_up_seconds = 8
 
     def answer(invocation):

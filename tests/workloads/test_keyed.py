@@ -23,9 +23,12 @@ class Store:
         self.values = {}
 
     def __call__(self, invocation, number):
-        f, key, value = invocation.f, invocation.key, invocation.value
+        f = invocation.f
+        key = invocation.key
+        value = invocation.value
         found = self.values.get(key)
-        fields, result = {}, value
+        fields = {}
+        result = value
         if f in READS:
             result = found
         elif f in {"write", "put"}:

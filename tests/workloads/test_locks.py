@@ -22,7 +22,8 @@ def test_each_process_goes_through_whole_critical_sections_until_it_crashes():
     ended = [
         each for each in simulate(generator, respond, concurrency=4, limit=2000) if type(each) is Completion
     ]
-    steps, held = defaultdict(str), {}
+    steps = defaultdict(str)
+    held = {}
     for each in ended:
         f, key = each.invocation.f, each.invocation.key
         assert f == "acquire" or key == held[each.process]

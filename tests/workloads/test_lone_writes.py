@@ -11,7 +11,8 @@ from splitbrain.workloads.register import ReadWriteWorkload
 
 
 def functions_by_lone_key(version, *world):
-    workload, functions = ReadWriteWorkload(), defaultdict(list)
+    workload = ReadWriteWorkload()
+    functions = defaultdict(list)
     workload.run_mix = Mix(version)
     for event in simulate(workload.generator({}, Random(1)), *world, limit=1000):
         if isinstance(event, Invocation) and int(event.key[1:]) >= FIRST_KEY:

@@ -86,7 +86,8 @@ def test_a_system_that_declares_nothing_gets_only_small_integers_and_plain_short
 
 
 def test_a_register_that_declares_nothing_gets_no_cas_on_a_key_that_is_missing_or_has_repeated_values():
-    operations, written = invoked("register", Mix(NEWEST)), {}
+    operations = invoked("register", Mix(NEWEST))
+    written = {}
     for each in operations:
         if each.f == "cas":
             assert each.key in written
@@ -149,7 +150,8 @@ def test_no_two_transactions_name_the_returning_row_of_a_group_while_one_may_sti
     events = simulate(
         workload.generator(workload.settle({}), Random(1)), imperfect, concurrency=8, limit=3000
     )
-    busy, named = set(), 0
+    busy = set()
+    named = 0
     for event in events:
         call = event if isinstance(event, Invocation) else event.invocation
         if not any(step[1] in (4, ["keys", [4]]) for step in call.value):

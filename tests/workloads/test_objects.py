@@ -23,7 +23,8 @@ def test_objects_have_unique_values_of_all_sizes_on_hot_and_cold_keys():
 
 
 def test_a_deleted_key_gets_conditional_puts_of_both_kinds():
-    last, conditions = {}, set()
+    last = {}
+    conditions = set()
     for call in invoked(ObjectsWorkload(), 2000):
         if call.f == "cas" and last.get(call.key) == "delete":
             conditions.add(call.value[0] is None)

@@ -23,7 +23,8 @@ CASES = [
 ]
 CORRECT = [case for case in CASES if not case.anomaly]
 BROKEN = [case for case in CASES if case.anomaly]
-SECONDS, SEEDS = 5, range(1, 5)
+SECONDS = 5
+SEEDS = range(1, 5)
 
 
 def name_of(case):

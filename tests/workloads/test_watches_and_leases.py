@@ -23,7 +23,8 @@ class Store:
         self.bug = bug
 
     def __call__(self, call, number):
-        lost, end = number % 50 == 0, call.time + (number >> 8) % (SECOND // 50)
+        lost = number % 50 == 0
+        end = call.time + (number >> 8) % (SECOND // 50)
         self.now = call.time / SECOND
         result = None if lost and number >> 40 & 1 else getattr(self, call.f.replace("-", "_"))(call)
         if lost or result is ConnectionError:
@@ -36,13 +37,18 @@ class Revisions(Store):
 
     def __init__(self, bug):
         super().__init__(bug)
-        self.log, self.values, self.watches, self.oldest, self.compacted_at = [], {}, {}, 1, 0
+        self.log = []
+        self.values = {}
+        self.watches = {}
+        self.oldest = 1
+        self.compacted_at = 0
 
     def put(self, call):
         self.values[call.key] = call.value
         self.log.append([len(self.log) + 1, call.key, call.value])
         if self.now > self.compacted_at + 1 and self.bug != "replays after a snapshot":
-            self.oldest, self.compacted_at = len(self.log), self.now
+            self.oldest = len(self.log)
+            self.compacted_at = self.now
         return len(self.log)
 
     def delete(self, call):
@@ -99,7 +105,8 @@ class Expiring(Store):
 
 
 def judged(workload, model, store, seed, concurrency=6):
-    options, random = workload.settle({}), Random(seed)
+    options = workload.settle({})
+    random = Random(seed)
     main = gen.time_limit(8, gen.stagger(1 / 200, workload.generator(options, random), random))
     events = simulate(
         gen.then(main, workload.final_generator(options, random)), store, concurrency=concurrency, seed=seed

@@ -180,13 +180,14 @@ def _facts(group: Group, transaction: Transaction, core: Sequence[int]) -> Itera
             if len(seen) == 1:
                 fate = " and rolled back" if seen[0].undone else ""
                 yield f"{read}, which transaction {seen[0].by.invoke} wrote{fate}."
-            for other in near if statement.kind not in WRITES and statement.matched is None else ():
-                did = "deleted" if other.value is None else f"gave {show(other.value)} to"
-                did = did if other.is_sure else f"may have {did.replace('gave', 'given')}"
-                if row in returned:
-                    yield f"{read}; transaction {other.by.invoke} {did} that row."
-                elif statement.matches(other.value):
-                    yield (
-                        f"A predicate of transaction {own.invoke} did not return row {row}; transaction"
-                        f" {other.by.invoke} {did} it, which matches."
-                    )
+            if statement.kind not in WRITES and statement.matched is None:
+                for other in near:
+                    did = "deleted" if other.value is None else f"gave {show(other.value)} to"
+                    did = did if other.is_sure else f"may have {did.replace('gave', 'given')}"
+                    if row in returned:
+                        yield f"{read}; transaction {other.by.invoke} {did} that row."
+                    elif statement.matches(other.value):
+                        yield (
+                            f"A predicate of transaction {own.invoke} did not return row {row}; transaction"
+                            f" {other.by.invoke} {did} it, which matches."
+                        )

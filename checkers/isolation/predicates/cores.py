@@ -51,12 +51,15 @@ class GroupCheck:
     """The check of one group under some rules. Its methods may raise `BudgetExceeded`."""
 
     def __init__(self, group: Group, rules: Rules, budget: Budget) -> None:
-        self._group, self._rules, self._budget = group, rules, budget
+        self._group = group
+        self._rules = rules
+        self._budget = budget
         self._dead_ends: list[int] = []
 
     def decide(self, steps: int = MAX_STEPS) -> list[Commit] | Refuted | None:
         """Return an order or a core, or None if neither was found."""
-        everyone, rules = self._group.transactions, self._rules
+        everyone = self._group.transactions
+        rules = self._rules
         if len(everyone) > MAX_TRANSACTIONS:
             return None
         quick = QUICK_STEPS + QUICK_STEPS_PER_TRANSACTION * len(everyone)

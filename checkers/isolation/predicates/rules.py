@@ -190,7 +190,9 @@ class Database:
     """
 
     def __init__(self, group: Group, members: Sequence[Transaction], rules: Rules, budget: Budget) -> None:
-        self.table, self.rules, self._budget = Table(group.initial), rules, budget
+        self.table = Table(group.initial)
+        self.rules = rules
+        self._budget = budget
         inside = {each.operation.index for each in members}
         self._foreign: dict[str, list[tuple[Value, int, bool]]] = {}
         """By row, the values that need no commit, each with its writer and whether it is dirty."""
@@ -209,7 +211,8 @@ class Database:
 
     def outcomes(self, transaction: Transaction, oldest: int) -> Iterator[TransactionOutcome]:
         """Yield each way in which a transaction can commit next, with a snapshot from `oldest` on."""
-        latest, sees = self.table.commits, self.rules.sees
+        latest = self.table.commits
+        sees = self.rules.sees
         has_snapshot = sees in (Sees.SNAPSHOT, Sees.SNAPSHOTS) and not transaction.is_final
         known = set()
         for snapshot in range(latest, oldest - 1, -1) if has_snapshot else (latest,):
@@ -232,7 +235,9 @@ class Database:
     def _execute(self, transaction: Transaction, statement: Statement, at: _Progress) -> Iterator[_Progress]:
         """Yield each state in which a statement with its recorded result can leave its transaction."""
         self._budget.spend()
-        kind, matches, own = statement.kind, statement.matches, dict(at.writes)
+        kind = statement.kind
+        matches = statement.matches
+        own = dict(at.writes)
         is_current = self.rules.current_writes and kind not in (READ, SELECT, COUNT)
 
         def visible(row: str, *, is_item: bool) -> Collection[Value]:
@@ -287,7 +292,9 @@ class Database:
         self, transaction: Transaction, row: str, snapshot: int, *, is_item: bool, is_current: bool
     ) -> list[Value]:
         """Return the values of a row that a statement may see, apart from its transaction's own."""
-        rules, table, is_final = self.rules, self.table, transaction.is_final
+        rules = self.rules
+        table = self.table
+        is_final = transaction.is_final
         if is_final:
             seen = table.since(row, snapshot if rules.final is Final.LATEST else 0)
             seen = (seen[1:] or seen) if rules.final is Final.ANY_WRITTEN else seen
@@ -306,9 +313,11 @@ class Database:
 
     def _write(self, at: _Progress, rows: Sequence[str], value: Value) -> Iterator[_Progress]:
         """Yield the state after writing some rows, unless one of them conflicts."""
-        conflicts, own = self.rules.conflicts, dict(at.writes)
-        for row in rows if conflicts is not Conflicts.NONE else ():
-            is_checked = row not in own and (conflicts is Conflicts.ALL or row in at.read)
-            if is_checked and len(self.table.since(row, at.snapshot)) > 1:
-                return
+        conflicts = self.rules.conflicts
+        own = dict(at.writes)
+        if conflicts is not Conflicts.NONE:
+            for row in rows:
+                is_checked = row not in own and (conflicts is Conflicts.ALL or row in at.read)
+                if is_checked and len(self.table.since(row, at.snapshot)) > 1:
+                    return
         yield at._replace(writes=(*at.writes, *((row, value) for row in rows)))

@@ -38,7 +38,8 @@ class Search:
 
     def __init__(self, group: Group, members: Sequence[Transaction], rules: Rules, budget: Budget) -> None:
         self._members = sorted(members, key=_completion)
-        self._database, self._budget = Database(group, members, rules, budget), budget
+        self._database = Database(group, members, rules, budget)
+        self._budget = budget
         self._earlier = _predecessors(self._members, rules.order)
         is_in_time = rules.order is SnapshotOrder.REAL_TIME
         self._begun = _begun(self._members) if is_in_time else [(1 << len(members)) - 1] * len(members)
@@ -56,7 +57,9 @@ class Search:
             BudgetExceeded: the budget is spent.
         """
         needed = sum(1 << place for place, each in enumerate(self._members) if each.committed)
-        table, path, done = self._database.table, self._path, 0
+        table = self._database.table
+        path = self._path
+        done = 0
         choices = [self._choices(done)]
         while needed & ~done:
             choice = next(choices[-1], None)
@@ -81,7 +84,8 @@ class Search:
     def _choices(self, done: int) -> Iterator[tuple[int, TransactionOutcome]]:
         """Yield the transactions that can commit next, by their place among the members."""
         if len(self._path) > self._deepest:
-            self._deepest, self.stuck = len(self._path), self._members[_lowest(~done)]
+            self._deepest = len(self._path)
+            self.stuck = self._members[_lowest(~done)]
         for place in self._pending(done):
             self._budget.spend()
             if self._earlier[place] & ~done:
@@ -152,8 +156,10 @@ def _completion(transaction: Transaction) -> tuple[float, int]:
 
 def _predecessors(members: Sequence[Transaction], order: SnapshotOrder) -> list[int]:
     """Return for each member those that must commit before it. They are sorted by `_completion`."""
-    masks, sessions = [0] * len(members), defaultdict[int, int](int)
-    completed, parts = 0, defaultdict[int, int](int)
+    masks = [0] * len(members)
+    sessions = defaultdict[int, int](int)
+    completed = 0
+    parts = defaultdict[int, int](int)
     for place in sorted(range(len(members)), key=lambda place: members[place].operation.invoke):
         operation = members[place].operation
         while _completion(members[completed])[0] < operation.invoke:
@@ -172,7 +178,8 @@ def _predecessors(members: Sequence[Transaction], order: SnapshotOrder) -> list[
 def _begun(members: Sequence[Transaction]) -> list[int]:
     """Return for each member those that began before it completed. They are sorted by `_completion`."""
     waiting = sorted(range(len(members)), key=lambda place: -members[place].operation.invoke)
-    masks, begun = [], 0
+    masks = []
+    begun = 0
     for member in members:
         while waiting and members[waiting[-1]].operation.invoke < _completion(member)[0]:
             begun |= 1 << waiting.pop()

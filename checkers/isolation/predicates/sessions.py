@@ -28,7 +28,8 @@ SNAPSHOT, COMMIT = "snapshot", "commit"
 def parts_in_conflict(orders: Mapping[int, Sequence[Commit]]) -> set[int]:
     """Return the numbers of some orders that can't be merged so that each session keeps its own order."""
     events: TopologicalSorter[tuple[str, int]] = TopologicalSorter()
-    part_of, sessions = {}, defaultdict(list)
+    part_of = {}
+    sessions = defaultdict(list)
     for part, order in orders.items():
         commits = [(COMMIT, each.transaction.operation.invoke) for each in order]
         writers = [commit for commit, each in zip(commits, order, strict=True) if each.outcome.writes]
@@ -64,7 +65,8 @@ class JoinedKeys:
         self._keys = {part: key for part, (key, _) in groups.items()}
         self._rows: dict[str, tuple[int, str]] = {}
         initial: dict[str, Value] = {}
-        writes, transactions = {}, []
+        writes = {}
+        transactions = []
         for part, (_, group) in groups.items():
             initial.update(self._versions(part, group.initial.items()))
             writes.update({self._row(part, row): each for row, each in group.writes.items()})

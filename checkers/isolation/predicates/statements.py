@@ -90,16 +90,19 @@ def group_of(operations: Sequence[Operation]) -> Group:
         initial = {str(key): value for key, value in operations.pop(0).value.items()}
     actions = [_actions(each) for each in operations]
     rows = list(dict.fromkeys([*initial, *(row for own in actions for each in own for row in _named(each))]))
-    transactions, writes = [], defaultdict(list)
+    transactions = []
+    writes = defaultdict(list)
     for operation, own in zip(operations, actions, strict=True):
-        committed, statements = operation.status == "ok", []
+        committed = operation.status == "ok"
+        statements = []
         for action in own:
             undone = action[0] == "undone"
             statement = _statement(action[1] if undone else action, rows, known=committed and not undone)
             is_sure = committed and (statement.kind != CHANGE or statement.matched == len(statement.rows))
             write = Write(statement.value, operation, undone or operation.status == "fail", is_sure)
-            for row in statement.rows if statement.may_write else ():
-                writes[row].append(write)
+            if statement.may_write:
+                for row in statement.rows:
+                    writes[row].append(write)
             if not undone and (committed or statement.may_write):
                 statements.append(statement)
         if statements and operation.status != "fail":
@@ -141,7 +144,9 @@ def _versions(found: Any) -> tuple[Version, ...]:
 
 
 def _statement(action: Sequence[Any], rows: Sequence[str], *, known: bool) -> Statement:
-    kind, subject, last = action[0], action[1], action[-1]
+    kind = action[0]
+    subject = action[1]
+    last = action[-1]
     if kind == READ:
         return Statement(READ, (str(subject),), _exists, found=((str(subject), last),))
     if kind in (WRITE, INSERT):

@@ -52,7 +52,8 @@ def _without_past(reduction: Reduction, whole: Witness) -> Witness | None:
         return None
     known = outcome.cut.known
     last_to_return = whole.members[known.call]
-    moment, state = reduction.calls.returns[last_to_return], reduction.with_value(known.state)
+    moment = reduction.calls.returns[last_to_return]
+    state = reduction.with_value(known.state)
     # The state is known only once that call has returned, so the window treats it as an instant there.
     window = Window(
         initial=state,

@@ -41,7 +41,8 @@ class BankTotals(DataType):
         """Name the wrong total, and the right one."""
         del refutation, origin
         found = {number: total(names.call(number).result) for number in names.members}
-        stated, (one, *others) = names.kinds.values[names.kinds.initial], found
+        stated = names.kinds.values[names.kinds.initial]
+        (one, *others) = found
         right = (
             f"and {names.name(others[0])} one of {found[others[0]]}"
             if others

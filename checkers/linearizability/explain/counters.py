@@ -115,9 +115,11 @@ class _Sums:
     def _went_backwards(self, earlier: int, later: int, premise: str) -> Explained:
         name = self._names.name
         if self._amount > 0:
-            found, direction = "less", "up"
+            found = "less"
+            direction = "up"
         else:
-            found, direction = "more", "down"
+            found = "more"
+            direction = "down"
         return Explained(
             f"{name(later)} was invoked after {name(earlier)} had returned, yet found {found}",
             [f"{sentence(premise)}.", f"So the counter only goes {direction}."],
@@ -142,7 +144,9 @@ class _Sums:
 
     def _mismatch_between(self, earlier: _Read | None, later: _Read) -> str:
         """Describe too many or too few additions between two reads, or return "". None is the beginning."""
-        invokes, returns, name = self._calls.invokes, self._calls.returns, self._names.name
+        invokes = self._calls.invokes
+        returns = self._calls.returns
+        name = self._names.name
         certain = [add for add in self._additions if returns[add] < invokes[later.call]]
         possible = [add for add in self._additions if invokes[add] < returns[later.call]]
         observed = later.additions

@@ -36,7 +36,8 @@ def _are_amounts(value: Any) -> bool:
 
 
 def _of_amounts(found: Mapping[Any, int], held: Mapping[Any, int]) -> str | None:
-    total, before = sum(found.values()), sum(held.values())
+    total = sum(found.values())
+    before = sum(held.values())
     if total != before:
         return f"the total is {total:,} and should be {before:,}"
     reported, true = ({str(name): amount for name, amount in each.items()} for each in (found, held))
@@ -60,15 +61,18 @@ def _alike(one: Sequence[Hashable], two: Sequence[Hashable]) -> int:
 
 def _of_parts(found: Sequence[Any], held: Sequence[Any], unit: str) -> str | None:
     """Describe the difference between the common prefix and the common suffix."""
-    one, two = [freeze(each) for each in found], [freeze(each) for each in held]
+    one = [freeze(each) for each in found]
+    two = [freeze(each) for each in held]
     begin = _alike(one, two)
     end = min(_alike(one[::-1], two[::-1]), min(len(one), len(two)) - begin)
-    extra, missing = found[begin : len(one) - end], held[begin : len(two) - end]
+    extra = found[begin : len(one) - end]
+    missing = held[begin : len(two) - end]
     if isinstance(found, str) and extra and missing:  # whole words are clearer than a difference within one
         earliest = max(0, begin - MAX_SHOWN_CHARS // 3)  # the difference has to be in what is shown
         while begin > earliest and found[begin - 1].isalnum():
             begin -= 1
-        extra, missing = found[begin:], held[begin:]
+        extra = found[begin:]
+        missing = held[begin:]
     where = f"after the first {begin:,} {unit}" if begin else "at the beginning"
     if not extra and not missing:
         return None

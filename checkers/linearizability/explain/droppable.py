@@ -55,7 +55,8 @@ class Dropping:
 
     @cached_property
     def _accesses(self) -> _Accesses:
-        kinds, column = self._kinds, self._calls.kinds
+        kinds = self._kinds
+        column = self._calls.kinds
         excluding = {call for call, kind in enumerate(column) if kinds.differs[kind] != NONE}
         return _Accesses(
             reads=[kinds.reads[kind] for kind in column],
@@ -67,7 +68,8 @@ class Dropping:
 
     def closure(self, core: Iterable[int]) -> set[int]:
         """Return the calls and, transitively, all writers of the values that they need."""
-        kinds, column = self._kinds, self._calls.kinds
+        kinds = self._kinds
+        column = self._calls.kinds
         writers = writers_of(self._calls, kinds)
         chosen = set(core)
         pending = list(chosen)
@@ -82,7 +84,8 @@ class Dropping:
         """Return those of the candidates that may soundly be dropped together from the chosen calls."""
         if self._elements is not None:
             return self._elements.droppable(chosen, candidates)
-        accesses, dropped = self._accesses, set(candidates)
+        accesses = self._accesses
+        dropped = set(candidates)
         mutators = dropped - accesses.observers
         if not mutators:
             return dropped
@@ -96,7 +99,8 @@ class Dropping:
 
     def _named(self, mutators: set[int], kept: set[int]) -> set[int]:
         """Return the mutators that must stay with the kept calls (*drop values*)."""
-        read_by, writes = self._accesses.reads.__getitem__, self._accesses.writes
+        read_by = self._accesses.reads.__getitem__
+        writes = self._accesses.writes
         named = set(map(read_by, kept))
         needed: set[int] = set()
         while more := {call for call in mutators - needed if writes[call] in named}:
@@ -106,7 +110,8 @@ class Dropping:
 
     def _visible(self, mutators: set[int], kept: set[int], window: Window) -> set[int]:
         """Return the mutators that must stay with the kept calls (*drop pieces*)."""
-        kinds, column = self._kinds, self._calls.kinds
+        kinds = self._kinds
+        column = self._calls.kinds
         origins = [kinds.values[origin] for origin in sorted(window.origins)]
         staying = {column[call] for call in kept}
         needed: set[int] = set()
@@ -128,7 +133,8 @@ class Dropping:
         """Return the mutators without which the object can do as much."""
         if not self._by_simulation or len(staying) > MAX_SIMULATED_KINDS:
             return set()
-        column, initial = self._calls.kinds, self._kinds.values[window.initial]
+        column = self._calls.kinds
+        initial = self._kinds.values[window.initial]
         transitions = Transitions(self._model, self._kinds, initial)
         gone = superfluous(transitions, {column[call] for call in mutators}, staying)
         return {call for call in mutators if column[call] in gone}

@@ -54,7 +54,8 @@ class WitnessEvidence:
         self._data_type = data_type_of(model)
         self._shown = _shown(witness)
         self._explanation = Explanation(history, witness, self._shown, self._data_type, key_named=key_named)
-        self._history, self._witness = history, witness
+        self._history = history
+        self._witness = witness
         self._calls = witness.calls
         self._kinds = self._explanation.kinds
         self._operations = self._explanation.operations
@@ -82,7 +83,8 @@ class WitnessEvidence:
         proof doesn't rely on that.
         """
         order = self._explanation.order
-        start, stuck = self._explanation.start, self._stuck()
+        start = self._explanation.start
+        stuck = self._stuck()
         evidence: dict[str, Any] = {
             "key": self._calls.key,
             "start": None if start is None else self._operations[start].invoke,
@@ -109,10 +111,12 @@ class WitnessEvidence:
 
     def _orders(self) -> dict[str, Any]:
         """Return the graph of the witness's configurations, if it is small: their states, and the steps."""
-        witness, names = self._witness, self._explanation.names
+        witness = self._witness
+        names = self._explanation.names
         if witness.keys is not None or len(witness.members) > MAX_DRAWN_STEPS:
             return {}
-        calls, kinds = self._calls.restricted(names.members), self._kinds
+        calls = self._calls.restricted(names.members)
+        kinds = self._kinds
         transitions = Transitions(self._data_type.model, kinds, kinds.values[kinds.initial])
         steps = list(islice(plain_graph.steps(calls, transitions), MAX_DRAWN_STEPS + 1))
         reached = dict.fromkeys([plain_graph.START, *(step.target for step in steps if step.target)])
@@ -147,7 +151,8 @@ class WitnessEvidence:
         stuck = self._stuck()
         if stuck is None or self._data_type.model.name not in REGISTERS:
             return []
-        began, ended = self._calls.invokes[stuck], self._calls.returns[stuck]
+        began = self._calls.invokes[stuck]
+        ended = self._calls.returns[stuck]
         last = bisect_left(calls.invokes, min(ended, calls.invokes[-1] + 1))
         recent = range(last - 1, max(-1, last - MAX_SCANNED_CALLS), -1)
         writes = [call for call in recent if not kinds.observer[calls.kinds[call]]]
@@ -195,7 +200,8 @@ class WitnessEvidence:
         operation = self._operations[number]
         crashed = number in self._crashed
         observed_fail = operation.status == "fail"
-        result, few = operation.result, {}
+        result = operation.result
+        few = {}
         if self._witness.elements is not None and operation.f == "read":
             few = {"found": len(result)}
             result = self._kinds.calls[self._calls.kinds[number]].result

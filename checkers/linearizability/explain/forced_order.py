@@ -182,13 +182,15 @@ class _Saturation:
     def _around(self, stale: Stale, known: Iterable[Edge]) -> list[Edge]:
         """Return the cycle of a stale call, which both precedes and follows its overwriter."""
         closing = self._before_overwriter(stale.reader, stale.writer, stale.overwriter)
-        seen, reader = self._name(stale.seen), self._name(stale.reader)
+        seen = self._name(stale.seen)
+        reader = self._name(stale.reader)
         text = f"{seen} had returned when {reader} was invoked"
         path = _path(known, stale.overwriter, stale.seen)
         return [closing, *path, Edge(stale.seen, stale.reader, "real-time", text)]
 
     def _find(self) -> Iterator[_Finding]:
-        kinds, listed = self._kinds, set(self._shown)
+        kinds = self._kinds
+        listed = set(self._shown)
         for call in self._shown:
             value = kinds.reads[self._calls.kinds[call]]
             if value == NONE or call not in self._counting:
@@ -201,7 +203,9 @@ class _Saturation:
 
     def _took_effect(self) -> set[int]:
         """Return the calls that completed, or are the only writer of a value that such a call found."""
-        column, reads, initial = self._calls.kinds, self._kinds.reads, self._kinds.initial
+        column = self._calls.kinds
+        reads = self._kinds.reads
+        initial = self._kinds.initial
         effective = {call for call in range(len(column)) if self._calls.returns[call] != FOREVER}
         pending = list(effective)
         while pending:
@@ -227,7 +231,8 @@ class _Saturation:
                 if writer is None or other in reach[writer]:
                     yield self._before_overwriter(reader, writer, other)
                 elif reader in reach[other]:
-                    one, source = self._name(other), self._name(writer)
+                    one = self._name(other)
+                    source = self._name(writer)
                     text = f"{self._name(reader)} came after {one} and still found what {source} wrote"
                     # That a call began after a completed one returned shows in the picture.
                     path = _path(known, other, reader)
@@ -235,7 +240,8 @@ class _Saturation:
                     yield Edge(other, writer, "value", text, () if is_plain else tuple(path))
 
     def _before_overwriter(self, reader: int, writer: int | None, overwriter: int) -> Edge:
-        found, after = self._name(reader), self._name(overwriter)
+        found = self._name(reader)
+        after = self._name(overwriter)
         source = self._start if writer is None else writer
         since = "the initial value" if source is None else f"what {self._name(source)} left"
         return Edge(reader, overwriter, "value", f"{found} found {since}, which {after} replaced")
@@ -278,7 +284,8 @@ def _reached(edges: Iterable[Edge], source: int) -> dict[int, Edge]:
 
 def _path(edges: Iterable[Edge], source: int, target: int) -> list[Edge]:
     """Return the shortest path along the edges; empty if there is none."""
-    came, path = _reached(edges, source), list[Edge]()
+    came = _reached(edges, source)
+    path = list[Edge]()
     while target != source and target in came:
         path.insert(0, came[target])
         target = path[0].earlier

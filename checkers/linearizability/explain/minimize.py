@@ -126,7 +126,8 @@ class Reduction:
         work = self._work
         found = self._smallest(refutation, algorithm)
         if found.refutation is _DRAFT:
-            self._subsets, self._work = None, min(work, self._most)
+            self._subsets = None
+            self._work = min(work, self._most)
             # The draft may be too hard for the other searches. Then they find a witness by themselves.
             found = self.attempt(set(found.members), found.window) or self._smallest(refutation, algorithm)
         completion = Completion(self.calls, self.kinds, self.model, self.initial, self._budget, self._most)
@@ -171,7 +172,9 @@ class Reduction:
 
     def _of_window(self, within: Within) -> Witness | None:
         """Return the smallest witness found in the window that refuted the key."""
-        calls, start, initial = self.calls, within.start, self.with_value(within.state)
+        calls = self.calls
+        start = within.start
+        initial = self.with_value(within.state)
         origins = self.everything.origins | {initial}
         window = Window(initial, origins, start, calls.invokes[start], calls.returns[start], within.end)
         whole = self.attempt(set(range(len(calls.kinds))), window, most=PRICING_CONFIGURATIONS)
@@ -212,14 +215,16 @@ class Reduction:
     def earlier(self, best: Witness) -> Witness:
         """Cut off as much of the future as possible, by bisection: extending a refuted prefix keeps it so."""
         returns = sorted(self.calls.returns[call] for call in best.kept if self._completed(call))
-        low, high = 0, len(returns) - 1
+        low = 0
+        high = len(returns) - 1
         while low < high and self._work > 0:
             middle = (low + high) // 2
             found = self.attempt(set(best.members), best.window._replace(end=returns[middle]))
             if found is None:
                 low = middle + 1
             else:
-                best, high = found, middle
+                best = found
+                high = middle
         return best
 
     def through_windows(self, end: int) -> Witness | None:
@@ -264,7 +269,8 @@ class Reduction:
         one may have. Prices also need the whole key, since calls running at the cut would become optional
         without a price.
         """
-        calls, cut = self.calls, refutation.cut
+        calls = self.calls
+        cut = refutation.cut
         window = self.everything
         flat = all(map(self.kinds.flat.__getitem__, calls.kinds))
         if cut is not None and flat and refutation.prices is None:
@@ -303,7 +309,8 @@ class Reduction:
         refuted = self._is_refuted(chosen, window, most)
         if refuted is False:
             return None
-        calls, observer = self.calls, self.kinds.observer
+        calls = self.calls
+        observer = self.kinds.observer
         invokes, returns = calls.invokes, calls.returns
         shown = {call for call in chosen if window.shows(invokes[call], returns[call])}
         crashed = {
@@ -349,7 +356,8 @@ class Reduction:
                 if smaller is not None or self._work <= 0:
                     break
             if smaller is not None:
-                best, parts = smaller, max(parts - 1, 2)
+                best = smaller
+                parts = max(parts - 1, 2)
             elif size == 1:
                 break
             else:
@@ -368,5 +376,6 @@ class Reduction:
             return None
         chosen -= dropped
         returns = set(map(self.calls.returns.__getitem__, chosen.intersection(best.kept))) - {FOREVER}
-        last, window = max(returns, default=-1), best.window
+        last = max(returns, default=-1)
+        window = best.window
         return self.attempt(chosen, window if window.end <= last else window._replace(end=last))

@@ -60,7 +60,9 @@ class Names:
 
     def others(self, number: int) -> Iterator[Operation]:
         """Yield the operations outside the witness on a call's key, which began before that call ended."""
-        history, subject, named = self._history, self.operations[number], set(self.calls.indices)
+        history = self._history
+        subject = self.operations[number]
+        named = set(self.calls.indices)
         for index in range(bisect_left(history.invoke, subject.complete or history.invoke[-1] + 1)):
             if index not in named and (
                 not self._key_named or history.key[index] == history.key[subject.index]
@@ -69,7 +71,8 @@ class Names:
 
     def after(self, number: int) -> Iterator[Operation]:
         """Yield the operations of the whole history on a call's key, which began after that call began."""
-        history, subject = self._history, self.operations[number]
+        history = self._history
+        subject = self.operations[number]
         for index in range(subject.index + 1, len(history)):
             if not self._key_named or history.key[index] == history.key[subject.index]:
                 yield history[index]

@@ -115,7 +115,8 @@ def _replayed(operations: dict[int, Operation], order: Sequence[int], model: Mod
             state, Call(each.f, each.value, each.result, each.status == "ok", each.applied, process)
         )
 
-    state, steps = initial, []
+    state = initial
+    steps = []
     left = {position: each for position, each in operations.items() if each.status != "fail"}
     for position in order:
         if (

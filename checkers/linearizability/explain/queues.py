@@ -83,7 +83,9 @@ class Containers(DataType):
     def __init__(self, model: Model) -> None:
         super().__init__(model)
         assert isinstance(model, Buffer)
-        self._insert, self._remove, self._peek = model.put, model.take, model.look
+        self._insert = model.put
+        self._remove = model.take
+        self._peek = model.look
 
     def elements(self, calls: Calls, kinds: Kinds) -> Elements:
         """Return the calls by the value that they are known to be about."""
@@ -179,7 +181,9 @@ class _Contents:
                 self._values[freeze(value)] = known._replace(removal=number)
 
     def explain(self, refutation: Refutation) -> Explained:
-        rule, name, values = refutation.rule, self._names.name, self._values.values()
+        rule = refutation.rule
+        name = self._names.name
+        values = self._values.values()
         core = refutation.core
         fields = {"first": name(core[0]), "before": name(core[-2:][0]), "last": name(core[-1])}
         if rule in _OF_ONE_VALUE:
@@ -235,7 +239,8 @@ class _Contents:
         invokes, returns = self._calls.invokes, self._calls.returns
         sentences = []
         for value in self._values.values():
-            since, first = f"{value.shown} was certainly present", -1
+            since = f"{value.shown} was certainly present"
+            first = -1
             if not value.initially:
                 earliest = min(value.calls, key=returns.__getitem__)
                 first = returns[earliest]
@@ -258,7 +263,8 @@ class _Contents:
             group.sort(key=self._calls.invokes.__getitem__)
             for early, late in pairwise(group):
                 if self._calls.returns[early] < self._calls.invokes[late]:
-                    early_name, late_name = self._names.name(early), self._names.name(late)
+                    early_name = self._names.name(early)
+                    late_name = self._names.name(late)
                     sentences.append(f"{early_name} had returned before {late_name} was invoked.")
         staying = (value for value in values if value.removal is None)
         return [
@@ -283,7 +289,8 @@ class _Pair(NamedTuple):
     def sentences(self, name: Callable[[int], str]) -> list[str]:
         """Describe the order of the insertions, and why the waiting value was present."""
         sentences = []
-        earlier, later = self.got.insertion, self.waiting.insertion
+        earlier = self.got.insertion
+        later = self.waiting.insertion
         if self.rule == "queue-order":
             earlier, later = later, earlier
         if self.rule != "priority" and earlier is not None and later is not None:

@@ -207,7 +207,8 @@ class Explanation:
         return self._refused(call) or self.names.written_elsewhere(call, self.kinds.values[self._needs(call)])
 
     def _too_late(self, reader: int, by: str) -> str:
-        operation, value = self.operations[reader], self._value(self._needs(reader))
+        operation = self.operations[reader]
+        value = self._value(self._needs(reader))
         looking, found = _LOOKING.get(operation.f, (f"its {operation.f}", "found"))
         return (
             f"{self._named_value(value)} was overwritten{by} before {operation.by} began"
@@ -277,7 +278,8 @@ class Explanation:
                 ),
                 never,
             ]
-        start, sentences = self.names.brief(self.start), []
+        start = self.names.brief(self.start)
+        sentences = []
         if self.earlier is not None:
             sentences.append(f"{self._outcome(self.earlier)}, and had returned before {start} was invoked.")
         return [*sentences, f"{start} had returned before {self.names.brief(call)} was invoked."]
@@ -317,7 +319,8 @@ class Explanation:
             sentences.append(f"{sentence(self._origin())}{', so it precedes all other values' * initially}.")
         for early in core:
             for late in core:
-                held, then = self._holds(early), self._holds(late)
+                held = self._holds(early)
+                then = self._holds(late)
                 if returns[early] < invokes[late] and held != then:
                     sentences.append(
                         f"{self.name(late)} was invoked after {self.name(early)} had returned, so "

@@ -50,7 +50,8 @@ class SearchExplanation:
 
     def headline(self) -> str:
         """Return the contradiction in one clause."""
-        names, stuck = self._names, self._stuck
+        names = self._names
+        stuck = self._stuck
         if len(names.members) == 1:
             state = names.states(self._cut.states)
             if self._start is None:
@@ -74,14 +75,16 @@ class SearchExplanation:
 
     def _difference(self) -> str | None:
         """Describe how the result differs from the only possible state, if both are long."""
-        states, operation = self._cut.states, self._names.operations[self._cut.stuck]
+        states = self._cut.states
+        operation = self._names.operations[self._cut.stuck]
         alone = self._alone and len(states) == 1 and not self._names.is_hidden(states[0])
         is_answer = operation.result != operation.value  # a transfer repeats what it was asked
         return difference(operation.result, states[0]) if alone and is_answer else None
 
     def sentences(self) -> list[str]:
         """Return the contradiction step by step."""
-        names, cut = self._names, self._cut
+        names = self._names
+        cut = self._cut
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
         if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
@@ -96,15 +99,18 @@ class SearchExplanation:
 
     def _overlaps(self) -> bool:
         """Return whether another call overlapped the stuck one, which may then have seen an earlier state."""
-        calls, stuck = self._names.calls, self._cut.stuck
-        begin, end = calls.invokes[stuck], calls.returns[stuck]
+        calls = self._names.calls
+        stuck = self._cut.stuck
+        begin = calls.invokes[stuck]
+        end = calls.returns[stuck]
         others = (call for call in self._names.members if call != stuck)
         return any(calls.invokes[call] < end and begin < calls.returns[call] for call in others)
 
     def _only(self, possible: Sequence[Any]) -> str:
         """Say which states were possible. A register's witness leaves out whole values that don't matter."""
         names = self._names
-        states, needed = names.states(possible), names.kinds.reads[names.calls.kinds[self._cut.stuck]]
+        states = names.states(possible)
+        needed = names.kinds.reads[names.calls.kinds[self._cut.stuck]]
         if needed != NONE and all(map(names.is_hidden, possible)):
             return f"{self._it()} can't have been {names.value(needed)}"
         if names.lacks_writes():
@@ -133,9 +139,12 @@ class SearchExplanation:
 
     def _why(self) -> str:
         """Explain why the stuck call failed, naming the needed value if no call was left to write it."""
-        names, cut, stuck = self._names, self._cut, self._again
+        names = self._names
+        cut = self._cut
+        stuck = self._again
         kind = names.calls.kinds[cut.stuck]
-        needed, differs = names.kinds.reads[kind], names.kinds.differs[kind]
+        needed = names.kinds.reads[kind]
+        differs = names.kinds.differs[kind]
         invokes, returns = names.calls.invokes, names.calls.returns
         writing = [
             call

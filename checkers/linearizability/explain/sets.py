@@ -45,11 +45,15 @@ class Sets(DataType):
                 values.append(state)
             return numbers[name]
 
-        flat, reads, writes = list(kinds.flat), list(kinds.reads), list(kinds.writes)
+        flat = list(kinds.flat)
+        reads = list(kinds.reads)
+        writes = list(kinds.writes)
         initial = kinds.values[kinds.initial]
         for kind in set(calls.kinds):
             found = _access(kinds.calls[kind])
-            flat[kind], reads[kind], writes[kind] = True, number(found.reads), number(found.writes)
+            flat[kind] = True
+            reads[kind] = number(found.reads)
+            writes[kind] = number(found.writes)
         element = kinds.calls[calls.kinds[0]].value
         initial = (element,) if freeze(element) in map(freeze, initial or ()) else ()
         return kinds._replace(flat=flat, reads=reads, writes=writes, values=values, initial=number(initial))
@@ -82,7 +86,8 @@ class Sets(DataType):
 
 
 def _access(call: Call) -> Access:
-    present, absent = (call.value,), ()
+    present = (call.value,)
+    absent = ()
     if call.f == "contains":
         return Access(reads=present if call.result[1] else absent)
     before, after = (absent, present) if call.f == "add" else (present, absent)

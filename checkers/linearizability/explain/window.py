@@ -110,7 +110,8 @@ def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None
         if calls.returns[call] < end
         and (initial := known.get(call, left_behind(kinds, calls.kinds[call]))) != NONE
     )
-    taken, reach = 0, FIRST_DISTANCE_CALLS
+    taken = 0
+    reach = FIRST_DISTANCE_CALLS
     while initials := dict(islice(starts, reach - taken)):
         near = sorted(initials, key=lambda call: (calls.returns[call] - calls.invokes[call], -call))
         chosen = sorted(near[:STARTS_PER_DISTANCE], reverse=True)

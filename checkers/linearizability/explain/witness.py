@@ -166,7 +166,8 @@ class Completion:
         """Add the calls in front of a window that its explanation names."""
         if witness.window.start is None:
             return witness
-        calls, kinds = self.calls, self.kinds
+        calls = self.calls
+        kinds = self.kinds
         context = [witness.window.start]
         if witness.refutation.rule == "never-written":
             sought = kinds.reads[witness.calls.kinds[witness.refutation.core[0]]]

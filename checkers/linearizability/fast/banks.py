@@ -118,7 +118,9 @@ class _Search:
     """A depth-first search over the orders of the reads, and the transfers between them."""
 
     def __init__(self, calls: Calls, kinds: Kinds, watch: Watch) -> None:
-        self._invokes, self._returns, self._watch = calls.invokes, calls.returns, watch
+        self._invokes = calls.invokes
+        self._returns = calls.returns
+        self._watch = watch
         self._calls = [kinds.calls[kind] for kind in calls.kinds]
         self._opening = kinds.values[kinds.initial]
         self.is_read = [
@@ -160,7 +162,8 @@ class _Search:
         def balances(terms: Mapping[str, int]) -> tuple[int, ...]:
             return tuple(terms.get(account, 0) for account in places)
 
-        reads, transfers = {}, {}
+        reads = {}
+        transfers = {}
         for call, terms in enumerate(self.terms):
             if self.is_read[call]:
                 reads[call] = balances(dict(terms))
@@ -190,11 +193,15 @@ class _Search:
         start = self._widened(0, [], [], None if self._opening is None else self._packed[-1])
         path: list[tuple[Sequence[int], Iterator[tuple[Sequence[int], _Node]]]] = []
         placed: Sequence[int] = ()
-        node, seen, furthest, depth = start, {start}, start, 0
+        node = start
+        seen = {start}
+        furthest = start
+        depth = 0
         while node.reads:
             path.append((placed, self._steps(node)))
             if len(path) > depth:
-                furthest, depth = node, len(path)
+                furthest = node
+                depth = len(path)
             while node in seen:
                 if not path:
                     return self._refutation(furthest)
@@ -209,7 +216,8 @@ class _Search:
 
     def _widened(self, cursor: int, reads: list[int], transfers: list[int], balances: int | None) -> _Node:
         """Return a node, with the calls that were invoked before any remaining read returned."""
-        invokes, returns = self._invokes, self._returns
+        invokes = self._invokes
+        returns = self._returns
         while cursor < len(invokes) and (not reads or invokes[cursor] < returns[reads[0]]):
             if self.is_read[cursor]:
                 insort(reads, cursor, key=returns.__getitem__)
@@ -220,7 +228,9 @@ class _Search:
 
     def _steps(self, node: _Node) -> Iterator[tuple[Sequence[int], _Node]]:
         """Yield the transfers and the read that may come next, and the node after them."""
-        invokes, returns, packed = self._invokes, self._returns, self._packed
+        invokes = self._invokes
+        returns = self._returns
+        packed = self._packed
         cursor, reads, transfers, balances = node
         work = 4 * (len(reads) + len(transfers))
         for read in reads:

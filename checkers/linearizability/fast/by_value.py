@@ -102,7 +102,8 @@ def _match(fields: Fields, kind_of: Column, numbers: _Numbers, invokes: Column, 
     initial = len(numbers.initial)
     rows = _Rows(zeros(len(kind_of)), zeros(len(kind_of)), invokes, returns)
     wrong, call, names = _describe(fields, kind_of, numbers, rows)
-    seen, value_of = zeros(names), filled(names, NONE)
+    seen = zeros(names)
+    value_of = filled(names, NONE)
     if wrong == _FINE:
         wrong, call = _check_names(rows, initial, seen, value_of)
     if wrong != _FINE:
@@ -130,7 +131,8 @@ def _describe(fields: Fields, kind_of: Column, numbers: _Numbers, rows: _Rows) -
     for place in range(initial):
         operands[place] = numbers.initial[place]
     for call in range(len(kind_of)):
-        shape, result = fields.shapes[kind_of[call]], fields.results[kind_of[call]]
+        shape = fields.shapes[kind_of[call]]
+        result = fields.results[kind_of[call]]
         inserts = shape // SHAPES == numbers.insert
         operand = fields.values[kind_of[call]] if inserts else result
         if not shape & APPLIED or result == numbers.anything or (inserts and operand == numbers.null):
@@ -175,7 +177,8 @@ def _no_values(rows: _Rows, count: int) -> Contents:
 
 @part
 def _with_role(rows: _Rows, role: int) -> Column:
-    calls, count = zeros(len(rows.roles)), 0
+    calls = zeros(len(rows.roles))
+    count = 0
     for call in range(len(calls)):
         calls[count] = call
         count += rows.roles[call] == role
@@ -236,7 +239,9 @@ def _begin(contents: Contents, value: int, added: int, stored: int) -> None:
 @part
 def _add(rows: _Rows, call: int, contents: Contents, value: int) -> int:
     """Add a removal or, after all of those, a peek to its value."""
-    invoked, returned, removal = rows.invokes[call], rows.returns[call], contents.removals[value]
+    invoked = rows.invokes[call]
+    returned = rows.returns[call]
+    removal = contents.removals[value]
     if rows.roles[call] == _REMOVES and removal != NONE:
         return _REMOVED_TWICE
     if returned < contents.added[value]:
@@ -244,7 +249,8 @@ def _add(rows: _Rows, call: int, contents: Contents, value: int) -> int:
     if removal != NONE and rows.returns[removal] < invoked:
         return _PEEKED_LATE
     if rows.roles[call] == _REMOVES:
-        contents.removals[value], contents.taken[value] = call, returned
+        contents.removals[value] = call
+        contents.taken[value] = returned
         contents.asked[value] = contents.last[value] = max(invoked, contents.added[value])
     else:
         contents.begin[value + 1] += 1

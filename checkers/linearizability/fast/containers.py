@@ -106,7 +106,8 @@ def seen_last(contents: Contents, value: int) -> int:
 
 def core(contents: Contents, values: Iterable[int], others: Iterable[int] = ()) -> list[int]:
     """Return all calls of the values, the crashed removals that may have taken one, and `others`."""
-    chosen, calls = list(dict.fromkeys(values)), list[int]()
+    chosen = list(dict.fromkeys(values))
+    calls = list[int]()
     for value in chosen:
         peeks = contents.peeks[contents.begin[value] : contents.begin[value + 1]]
         calls += (contents.insertions[value], *peeks, contents.removals[value])
@@ -118,7 +119,8 @@ def core(contents: Contents, values: Iterable[int], others: Iterable[int] = ()) 
 @kernel
 def certain(contents: Contents) -> Column:
     """Return the values that are certainly present at some time, sorted by the start of that time."""
-    stays, count = zeros(len(contents.first)), 0
+    stays = zeros(len(contents.first))
+    count = 0
     for value in range(len(stays)):
         if contents.first[value] < contents.last[value]:
             stays[count] = value
@@ -147,12 +149,15 @@ def free_gaps(contents: Contents, watch: Watch) -> Column | Refutation:
 def _find_gaps(contents: Contents, gaps: Column) -> int:
     """Fill in each call's next free gap; return the index of the first that returns before it."""
     stays = certain(contents)
-    starts, ends, runs = zeros(len(stays)), zeros(len(stays)), 0
+    starts = zeros(len(stays))
+    ends = zeros(len(stays))
+    runs = 0
     for value in stays:
         if runs and contents.first[value] < ends[runs - 1]:
             ends[runs - 1] = max(ends[runs - 1], contents.last[value])
         else:
-            starts[runs], ends[runs] = contents.first[value], contents.last[value]
+            starts[runs] = contents.first[value]
+            ends[runs] = contents.last[value]
             runs += 1
     for place in range(len(gaps)):
         call = contents.empties[place]
@@ -168,18 +173,23 @@ def _find_gaps(contents: Contents, gaps: Column) -> int:
 @kernel
 def covering(contents: Contents, stays: Column, start: int, end: int) -> Column:
     """Return a few of the `certain` values that together cover the gaps from `start` up to `end`."""
-    chosen, count = zeros(len(stays)), 0
-    reach, furthest, best = start, start, NONE
+    chosen = zeros(len(stays))
+    count = 0
+    reach = start
+    furthest = start
+    best = NONE
     for value in stays:
         if contents.first[value] > reach:
             if best != NONE:
                 chosen[count] = best
                 count += 1
-            reach, best = furthest, NONE
+            reach = furthest
+            best = NONE
             if reach >= end or contents.first[value] > reach:
                 break
         if contents.last[value] > furthest:
-            furthest, best = contents.last[value], value
+            furthest = contents.last[value]
+            best = value
     if best != NONE:
         chosen[count] = best
         count += 1

@@ -37,7 +37,8 @@ class OutOfBounds(NamedTuple):
 
 def refute(calls: Calls, kinds: Kinds, watch: Watch) -> Refutation | None:
     """Return the first read that is out of bounds, if there is one."""
-    described, initial = [kinds.calls[kind] for kind in calls.kinds], kinds.values[kinds.initial] or 0
+    described = [kinds.calls[kind] for kind in calls.kinds]
+    initial = kinds.values[kinds.initial] or 0
     events = [(position, call, False) for call, position in enumerate(calls.invokes)]
     events += [(position, call, True) for call, position in enumerate(calls.returns) if position != FOREVER]
     events.sort()
@@ -84,7 +85,9 @@ class _LowerBounds:
     """
 
     def __init__(self, calls: Calls, described: Sequence[Call], initial: int, sign: int) -> None:
-        self._calls, self._described, self._sign = calls, described, sign
+        self._calls = calls
+        self._described = described
+        self._sign = sign
         self._gains_begun = self._gains_returned = self._losses_begun = self._losses_returned = 0
         self._by_value = self._by_gains = (sign * initial, BEGINNING)
         self._running: dict[int, tuple[tuple[int, int], int]] = {}

@@ -137,7 +137,8 @@ def _sorted(calls: Calls, kinds: Kinds, watch: Watch) -> _Sorted | Refutation | 
             idle.append(call)
     if len(amounts) > 1:
         return Undecided("the additions have different amounts")
-    amount, initial = max(amounts, default=1), kinds.values[kinds.initial] or 0
+    amount = max(amounts, default=1)
+    initial = kinds.values[kinds.initial] or 0
     levels = []
     for call in watch.over(found, "scanning the reads"):
         level, rest = divmod(kinds.calls[calls.kinds[call]].result - initial, amount)
@@ -157,9 +158,12 @@ def _higher(slots: _Slots, read: int) -> int:
 @kernel
 def _behind(slots: _Slots) -> Column:
     """Return for each call the slot of the highest level that was read when it was invoked, or `_NONE`."""
-    returns, by_return = at_places(slots.returns, slots.reads), counting(len(slots.reads))
+    returns = at_places(slots.returns, slots.reads)
+    by_return = counting(len(slots.reads))
     sort_by(returns, by_return)
-    behind, returned, highest = zeros(len(slots.invokes)), 0, _NONE
+    behind = zeros(len(slots.invokes))
+    returned = 0
+    highest = _NONE
     for call in range(len(behind)):
         while returned < len(returns) and returns[by_return[returned]] < slots.invokes[call]:
             highest = max(highest, slots.of_read[by_return[returned]])
@@ -181,7 +185,8 @@ def _first_backwards(slots: _Slots, behind: Column) -> int:
 def _last_slots(slots: _Slots) -> Column:
     """Return for each addition the slot of the lowest level that was read after it returned, or the last."""
     count = len(slots.reads)
-    invokes, lowest = at_places(slots.invokes, slots.reads), filled(count + 1, len(slots.sizes))
+    invokes = at_places(slots.invokes, slots.reads)
+    lowest = filled(count + 1, len(slots.sizes))
     for at in range(count - 1, -1, -1):
         lowest[at] = min(lowest[at + 1], slots.of_read[at])
     last = zeros(len(slots.invokes))
@@ -193,13 +198,16 @@ def _last_slots(slots: _Slots) -> Column:
 @kernel
 def _fill(slots: _Slots, behind: Column, order: Column) -> int:
     """Give each slot its additions, and write them out with the reads. Return their number, or `_NONE`."""
-    additions, last = slots.additions, _last_slots(slots)
-    by_urgency, ranks = at_places(additions, counting(len(additions))), zeros(len(order))
+    additions = slots.additions
+    last = _last_slots(slots)
+    by_urgency = at_places(additions, counting(len(additions)))
+    ranks = zeros(len(order))
     sort_by(slots.returns, by_urgency)
     sort_by(last, by_urgency)
     for rank in range(len(by_urgency)):
         ranks[by_urgency[rank]] = rank
-    waiting, begun = zeros(len(additions) + 1), 0
+    waiting = zeros(len(additions) + 1)
+    begun = 0
     places = filled(len(order), 2 * len(slots.sizes) + 1)  # twice the slot, plus 1 for a read; or behind all
     count = len(slots.reads)
     for at in range(count):

@@ -118,7 +118,8 @@ def _assign_removals(contents: Contents, values: Column) -> None:
 
 @part
 def _remove(contents: Contents, value: int, call: int, invoked: int) -> None:
-    contents.removals[value], contents.taken[value] = call, FOREVER
+    contents.removals[value] = call
+    contents.taken[value] = FOREVER
     contents.asked[value] = contents.last[value] = max(invoked, seen_last(contents, value))
 
 
@@ -127,10 +128,13 @@ def _needs(steps: Steps) -> _Needs:
     """Return the made-up removals that some step needs: by that step, by falling rank, and by place."""
     needed_at = filled(len(steps.calls), NONE)
     _find_needs(steps, zeros(len(needed_at)), needed_at)
-    places, falling, count = zeros(len(needed_at)), zeros(len(needed_at)), 0
+    places = zeros(len(needed_at))
+    falling = zeros(len(needed_at))
+    count = 0
     for place in range(len(needed_at)):
         if needed_at[place] != NONE:
-            places[count], falling[place] = place, -steps.ranks[place]
+            places[count] = place
+            falling[place] = -steps.ranks[place]
             count += 1
     places = shorter(places, count)
     sort_by(falling, places)
@@ -145,7 +149,8 @@ def _find_needs(steps: Steps, seeing: Column, needed_at: Column) -> None:
     for place in range(len(needed_at) - 1, -1, -1):
         if steps.calls[place] != NONE and not steps.sees[place]:
             continue
-        lower, high = 0, count
+        lower = 0
+        high = count
         while lower < high:
             middle = (lower + high) >> 1
             if steps.ranks[seeing[middle]] < steps.ranks[place]:
@@ -153,7 +158,8 @@ def _find_needs(steps: Steps, seeing: Column, needed_at: Column) -> None:
             else:
                 high = middle
         if steps.calls[place] != NONE:
-            seeing[lower], count = place, lower + 1
+            seeing[lower] = place
+            count = lower + 1
         elif lower > 0:
             needed_at[place] = seeing[lower - 1]
 
@@ -171,8 +177,12 @@ def _moved(steps: Steps, needs: _Needs, contents: Contents, watch: Watch) -> Col
 @kernel
 def _write_backwards(steps: Steps, needed_at: Column, contents: Contents, order: Column) -> int:
     """Fill `order` from its end; return where it begins, or `NONE` if a crashed removal is too late."""
-    crashed, invokes, returns = contents.crashed, contents.invokes, contents.returns
-    left, begin, soonest = len(needed_at), len(order), FOREVER
+    crashed = contents.crashed
+    invokes = contents.invokes
+    returns = contents.returns
+    left = len(needed_at)
+    begin = len(order)
+    soonest = FOREVER
     for place in range(len(steps.calls) - 1, -1, -1):
         call = steps.calls[place]
         if call == NONE:

@@ -161,7 +161,9 @@ def _stages(history: _History, watch: Watch) -> _Stages | Refutation:
     """
     of_element: dict[Hashable, int] = {}
     of_read: dict[int, int] = {}
-    previous, before, stage = frozenset(history.initial), None, 0
+    previous = frozenset(history.initial)
+    before = None
+    stage = 0
     results = {kind: history.described[kind].result for kind in history.reads}
     watch.begin("comparing the reads", sum(map(len, results.values())))
     # If the reads form a chain at all, sorting by size finds it.
@@ -181,7 +183,8 @@ def _stages(history: _History, watch: Watch) -> _Stages | Refutation:
                     return history.refuted("never-added", history.calls_of(kind)[:1], first)
                 of_element[element] = stage
         of_read[kind] = stage
-        previous, before = found, kind
+        previous = found
+        before = kind
     return _Stages(of_element, of_read, stage)
 
 
@@ -198,7 +201,9 @@ def _slots(history: _History, stages: _Stages, watch: Watch) -> tuple[list[int],
     """Return the lower and the upper slot of each call; the lower one is `_LEFT_OUT` if it needs none."""
     lower: list[int] = []
     upper: list[int] = []
-    first_adds, initial, returns = history.first_adds, history.initial, history.calls.returns
+    first_adds = history.first_adds
+    initial = history.initial
+    returns = history.calls.returns
     behind = 2 * stages.last + 2
     for number, kind in enumerate(watch.over(history.calls.kinds, "assigning slots to the calls")):
         needed = returns[number] != FOREVER
@@ -215,7 +220,8 @@ def _slots(history: _History, stages: _Stages, watch: Watch) -> tuple[list[int],
             else:
                 slot = 2 * stage
                 if first_adds[element] == number:
-                    end, needed = slot, True
+                    end = slot
+                    needed = True
         lower.append(slot if needed else _LEFT_OUT)
         upper.append(end)
     return lower, upper
@@ -230,7 +236,9 @@ def _in_slots(
     watch.begin("sorting the calls by return")
     watch.sort(ends, returns.__getitem__)
     slots = [_LEFT_OUT] * len(invokes)
-    largest, highest, ended = _ANYWHERE, -1, 0
+    largest = _ANYWHERE
+    highest = -1
+    ended = 0
     for call, invoked in enumerate(watch.over(invokes, "comparing the slots")):
         while ended < len(ends) and returns[ends[ended]] < invoked:
             if lower[ends[ended]] > largest:
@@ -276,7 +284,8 @@ def _apart(
 
     If `smaller` is None, the missing element is an initial one.
     """
-    gone, more = _by_first_add(history, one - other), _by_first_add(history, other - one)
+    gone = _by_first_add(history, one - other)
+    more = _by_first_add(history, other - one)
     for rule, suspects in (
         ("initially-there", [each for each in gone if each in history.initial]),
         ("never-added", [each for each in more if each not in history.first_adds]),
@@ -287,7 +296,8 @@ def _apart(
     returns, invokes = history.calls.returns, history.calls.invokes
     for present, absent, elements in ((smaller, larger, gone), (larger, smaller, more)):
         known = [*history.calls_of(present), *history.completed_adds(elements)]
-        early, late = min(known, key=returns.__getitem__), history.calls_of(absent)[-1]
+        early = min(known, key=returns.__getitem__)
+        late = history.calls_of(absent)[-1]
         if returns[early] < invokes[late]:
             return _missed(history, elements, early, late)
     pair = [history.calls_of(kind)[0] for kind in (smaller, larger)]
@@ -306,7 +316,8 @@ def _missed(history: _History, elements: Iterable[Hashable], early: int, late: i
     """
     elements = _by_first_add(history, elements)
     adds = history.completed_adds(elements)
-    element, invoked = elements[0], history.calls.invokes[late]
+    element = elements[0]
+    invoked = history.calls.invokes[late]
     if adds and history.calls.returns[adds[0]] < invoked:
         early = adds[0]
         element = history.added[history.calls.kinds[early]]

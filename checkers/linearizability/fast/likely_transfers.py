@@ -48,12 +48,16 @@ class LikelyTransfers:
         overdraft: bool,
     ) -> None:
         self._invokes, self._returns = calls.invokes, calls.returns
-        self.states, self._transfers, self._overdraft = states, transfers, overdraft
+        self.states = states
+        self._transfers = transfers
+        self._overdraft = overdraft
 
     def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
         returns = [self._returns[call] for call in node.updates]
         due = {read: bisect_left(returns, self._invokes[read]) for read in node.reads}
-        sets, costs, fewest = TransferSets(self._options(node, returns)), range(1), min(due.values())
+        sets = TransferSets(self._options(node, returns))
+        costs = range(1)
+        fewest = min(due.values())
         while True:
             sets.was_cut_short = False
             for read in node.reads:

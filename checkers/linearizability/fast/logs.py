@@ -83,7 +83,8 @@ class _Log:
         known, witness = self._offset_of.setdefault(value, (offset, call))
         if known != offset:
             return Refutation("value-twice", (witness, call))
-        returns, end = self._calls.returns, self._ends.setdefault(offset, call)
+        returns = self._calls.returns
+        end = self._ends.setdefault(offset, call)
         if returns[call] < returns[end]:
             self._ends[offset] = call
         return None
@@ -109,7 +110,8 @@ class _Log:
     def _in_order(self, watch: Watch) -> Outcome:
         """Place each entry, and each poll, as early as possible."""
         invokes, returns = self._calls.invokes, self._calls.returns
-        latest, moments = -1, dict[int, int]()
+        latest = -1
+        moments = dict[int, int]()
         placed: list[tuple[int, int, int, int]] = []
         for offset in watch.over(self._offsets, "comparing the offsets with real time"):
             sender = self._sender(offset)

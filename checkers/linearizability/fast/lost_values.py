@@ -59,7 +59,8 @@ class _Container:
     """The calls of one container by the value that they are about."""
 
     def __init__(self, model: Buffer, calls: Calls, kinds: Kinds) -> None:
-        self._model, self._calls = model, calls
+        self._model = model
+        self._calls = calls
         self._described = [kinds.calls[kind] for kind in calls.kinds]
         self._initial = set(map(freeze, kinds.values[kinds.initial] or ()))
         self._first_invoked: dict[Hashable, int] = {}
@@ -68,7 +69,8 @@ class _Container:
         self._lost = []
         for number, call in enumerate(self._described):
             if call.f == model.put:
-                value, returned = freeze(call.value), calls.returns[number]
+                value = freeze(call.value)
+                returned = calls.returns[number]
                 self._first_invoked.setdefault(value, calls.invokes[number])
                 self._last_returned[value] = max(returned, self._last_returned.get(value, -1))
                 if returned != FOREVER and value not in taken:
@@ -100,7 +102,8 @@ class _Container:
 
     def _comes_before(self, insertion: int, result: Any) -> bool:
         """Return whether an inserted value leaves before another, whichever insertion that one stems from."""
-        model, value = self._model, freeze(result)
+        model = self._model
+        value = freeze(result)
         if value not in self._first_invoked or value in self._initial or isinstance(model, Queue):
             return False
         if isinstance(model, PriorityQueue):

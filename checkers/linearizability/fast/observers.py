@@ -38,7 +38,8 @@ def insert_observers(
     placed: list[tuple[int, int]] = []
     by_return = sorted(observers, key=returns.__getitem__)
     gap_of: dict[int, int] = {}
-    passed, floor = 0, 0
+    passed = 0
+    floor = 0
     for observer in watch.over(observers, "placing the failed comparisons"):
         while returns[by_return[passed]] < invokes[observer]:
             floor = max(floor, gap_of[by_return[passed]])

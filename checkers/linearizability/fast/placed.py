@@ -35,12 +35,15 @@ class Row:
 
     def soonest(self, placed: Placed) -> int:
         """Return the earliest return of an unplaced call."""
-        soonest, invokes, returns = FOREVER, self.invokes, self.returns
+        soonest = FOREVER
+        invokes = self.invokes
+        returns = self.returns
         place, mask = placed
         while place < len(invokes) and invokes[place] < soonest:
             if not mask & 1:
                 soonest = min(soonest, returns[place])
-            place, mask = place + 1, mask >> 1
+            place = place + 1
+            mask = mask >> 1
         return soonest
 
     def latest(self, placed: Placed) -> int:
@@ -54,7 +57,8 @@ class Row:
         while place < len(self.invokes) and self.invokes[place] < before:
             if not mask & 1:
                 yield place
-            place, mask = place + 1, mask >> 1
+            place = place + 1
+            mask = mask >> 1
 
 
 class Placed(NamedTuple):
@@ -65,7 +69,9 @@ class Placed(NamedTuple):
 
     def plus(self, place: int) -> Placed:
         """Return the set with one more call placed."""
-        base, mask = self.base, self.mask | 1 << (place - self.base)
+        base = self.base
+        mask = self.mask | 1 << (place - self.base)
         while mask & 1:
-            base, mask = base + 1, mask >> 1
+            base = base + 1
+            mask = mask >> 1
         return Placed(base, mask)

@@ -70,8 +70,10 @@ def first_place(placements: Placements) -> int:
 def put(placements: Placements, gap: int, phase: int, place: int, does: int, value: int, call: int) -> None:  # noqa: PLR0917 - a kernel takes positional arguments
     """Give a call its moment. Calls with the same moment keep the order in which they are put."""
     at = placements.used[0]
-    placements.placed.gaps[at], placements.placed.does[at] = gap, does
-    placements.placed.values[at], placements.placed.calls[at] = value, call
+    placements.placed.gaps[at] = gap
+    placements.placed.does[at] = does
+    placements.placed.values[at] = value
+    placements.placed.calls[at] = call
     placements.sort_keys[at] = _sort_key(placements.max_place, phase, place, does)
     placements.used[0] = at + 1
 
@@ -87,19 +89,23 @@ def _sort_key(max_place: int, phase: int, place: int, does: int) -> int:
 @part
 def in_order(placements: Placements) -> Placed:
     """Return the calls sorted by their moments."""
-    order, placed = counting(placements.used[0]), placements.placed
+    order = counting(placements.used[0])
+    placed = placements.placed
     # The sort is stable, so the second one keeps the order of the first within each gap.
     sort_by(placements.sort_keys, order)
     sort_by(placed.gaps, order)
-    gaps, does = at_places(placed.gaps, order), at_places(placed.does, order)
+    gaps = at_places(placed.gaps, order)
+    does = at_places(placed.does, order)
     return Placed(gaps, does, at_places(placed.values, order), at_places(placed.calls, order))
 
 
 @part
 def as_put(placements: Placements) -> Placed:
     """Return the calls in the order in which they were put, whatever their moments."""
-    count, placed = placements.used[0], placements.placed
-    gaps, does = shorter(placed.gaps, count), shorter(placed.does, count)
+    count = placements.used[0]
+    placed = placements.placed
+    gaps = shorter(placed.gaps, count)
+    does = shorter(placed.does, count)
     return Placed(gaps, does, shorter(placed.values, count), shorter(placed.calls, count))
 
 

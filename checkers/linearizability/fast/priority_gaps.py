@@ -52,9 +52,11 @@ def close_holes(invokes: Column, returns: Column) -> bool:
     count = len(invokes)
     if _last_position(invokes, returns) <= _MAX_POSITIONS_PER_CALL * count:
         return False
-    positions, order = zeros(2 * count), counting(2 * count)
+    positions = zeros(2 * count)
+    order = counting(2 * count)
     for call in range(count):
-        positions[call], positions[count + call] = invokes[call], returns[call]
+        positions[call] = invokes[call]
+        positions[count + call] = returns[call]
     sort_by(positions, order)
     number = 0
     for place in range(2 * count - 1, -1, -1):
@@ -82,9 +84,11 @@ def place_all(contents: Contents, ranks: Column, blocked: Column) -> Planned:
 
     If that fails, `blocked` gets the start and the end of gaps that aren't free, in a `CONFLICT` twice.
     """
-    end, calls = _last_position(contents.invokes, contents.returns), len(contents.invokes)
+    end = _last_position(contents.invokes, contents.returns)
+    calls = len(contents.invokes)
     plan = _Plan(counting(end + 4), counting(end + 4), end, zeros(calls), zeros(calls), blocked)
-    placements, by_priority = no_placements(contents), zeros(len(ranks))
+    placements = no_placements(contents)
+    by_priority = zeros(len(ranks))
     nothing = Steps(zeros(0), zeros(0), zeros(0), zeros(0))
     for value in range(len(ranks)):
         by_priority[ranks[value]] = value
@@ -100,11 +104,13 @@ def place_all(contents: Contents, ranks: Column, blocked: Column) -> Planned:
     for call in contents.empties:
         gap = _next_free(plan, contents.invokes[call])
         if gap >= contents.returns[call]:
-            blocked[0], blocked[1] = contents.invokes[call], gap
+            blocked[0] = contents.invokes[call]
+            blocked[1] = gap
             return Planned(nothing, COVERED, NONE, call)
         put(placements, gap, LOOKS, len(ranks), SEES, NONE, call)
     placed = in_order(placements)
-    rank_of, sees = zeros(len(placed.calls)), zeros(len(placed.calls))
+    rank_of = zeros(len(placed.calls))
+    sees = zeros(len(placed.calls))
     for place in range(len(sees)):
         rank_of[place] = -1 if placed.values[place] == NONE else ranks[placed.values[place]]
         sees[place] = placed.does[place] != ADDS
@@ -128,7 +134,8 @@ def _cover(plan: _Plan, start: int, end: int) -> None:
     """Mark the gaps from `start` up to but excluding `end` as covered."""
     gap = _next_free(plan, start) if start < end else end
     while gap < end:
-        plan.following[gap + 1], plan.previous[gap + 2] = gap + 2, gap + 1
+        plan.following[gap + 1] = gap + 2
+        plan.previous[gap + 2] = gap + 1
         gap = _next_free(plan, gap + 1)
 
 
@@ -136,32 +143,37 @@ def _cover(plan: _Plan, start: int, end: int) -> None:
 def _find_gaps(contents: Contents, plan: _Plan, value: int) -> tuple[int, int, int, int]:
     """Check the peeks and the poll of a value. Return the result code, the offending call, A and B."""
     come = max(-1, min(contents.stored[value] - 1, plan.end))
-    polled, peeks_end = contents.asked[value] != NEVER, contents.begin[value + 1]
-    go, delayed = -1 if polled else NEVER, 0
+    polled = contents.asked[value] != NEVER
+    peeks_end = contents.begin[value + 1]
+    go = -1 if polled else NEVER
+    delayed = 0
     for look in range(contents.begin[value], peeks_end + polled):
         if look < peeks_end:
             call = contents.peeks[look]
-            invoked, returned = max(contents.added[value], contents.invokes[call]), contents.returns[call]
+            invoked = max(contents.added[value], contents.invokes[call])
+            returned = contents.returns[call]
         else:
             call = contents.removals[value]
-            invoked, returned = contents.asked[value], min(contents.taken[value], plan.end + 1)
+            invoked = contents.asked[value]
+            returned = min(contents.taken[value], plan.end + 1)
         earliest = _next_free(plan, invoked)
         latest = _last_free(plan, returned - 1)
         if earliest > latest:
-            plan.blocked[0], plan.blocked[1] = invoked, returned
+            plan.blocked[0] = invoked
+            plan.blocked[1] = returned
             return COVERED, call, 0, 0
         come = min(come, latest)
         if earliest > go:
-            go, delayed = earliest, invoked
+            go = earliest
+            delayed = invoked
         if look < peeks_end:
-            plan.earliest[call], plan.latest[call] = earliest, latest
+            plan.earliest[call] = earliest
+            plan.latest[call] = latest
         elif go > latest:
-            plan.blocked[0], plan.blocked[1], plan.blocked[2], plan.blocked[3] = (
-                delayed,
-                go,
-                latest + 1,
-                returned,
-            )
+            plan.blocked[0] = delayed
+            plan.blocked[1] = go
+            plan.blocked[2] = latest + 1
+            plan.blocked[3] = returned
             return CONFLICT, NONE, 0, 0
     return FINE, NONE, come, go
 
@@ -171,12 +183,14 @@ def _add_calls(  # noqa: PLR0917 - a kernel takes positional arguments
     contents: Contents, plan: _Plan, value: int, rank: int, come: int, go: int, placements: Placements
 ) -> None:
     """Note where the calls of a value go."""
-    falling, at_once = len(contents.first) - rank, come == go
+    falling = len(contents.first) - rank
+    at_once = come == go
     if contents.insertions[value] != NONE:
         put(placements, come, LOOKS if at_once else COMES, rank, ADDS, value, contents.insertions[value])
     for look in range(contents.begin[value], contents.begin[value + 1]):
         call = contents.peeks[look]
-        earliest, latest = plan.earliest[call], plan.latest[call]
+        earliest = plan.earliest[call]
+        latest = plan.latest[call]
         gap = latest if latest <= go else earliest if earliest >= come else go
         if at_once:
             put(placements, go, LOOKS, rank, SEES, value, call)
@@ -185,5 +199,6 @@ def _add_calls(  # noqa: PLR0917 - a kernel takes positional arguments
         else:
             put(placements, gap, COMES if gap == come else LOOKS, rank, SEES, value, call)
     if contents.asked[value] != NEVER:
-        phase, place = LOOKS if at_once else LEAVES, rank if at_once else falling
+        phase = LOOKS if at_once else LEAVES
+        place = rank if at_once else falling
         put(placements, go, phase, place, REMOVES, value, contents.removals[value])

@@ -67,7 +67,8 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 def _of_unique_values(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
-    invokes, returns = column(calls.invokes), column(calls.returns)
+    invokes = column(calls.invokes)
+    returns = column(calls.returns)
     if close_holes(invokes, returns):
         calls = calls._replace(invokes=invokes, returns=returns)
     contents = gather(calls, kinds, Words("insert", "poll"), watch)

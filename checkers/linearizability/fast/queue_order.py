@@ -77,16 +77,23 @@ class Heads(NamedTuple):
 @kernel
 def in_order(contents: Contents, gaps: Column) -> QueueOrder:
     """Order the values by the constraints; `gaps` are those of the calls that found nothing."""
-    count, by_gap = len(contents.last), counting(len(gaps))
+    count = len(contents.last)
+    by_gap = counting(len(gaps))
     sort_by(gaps, by_gap)
-    rising, parts, ends = at_places(gaps, by_gap), zeros(count), zeros(len(gaps) + 1)
+    rising = at_places(gaps, by_gap)
+    parts = zeros(count)
+    ends = zeros(len(gaps) + 1)
     for value in range(count):
         parts[value] = first_from(rising, 0, len(rising), contents.last[value])
         ends[parts[value]] += 1
     for cut in range(len(gaps)):
         ends[cut + 1] += ends[cut]
-    room, order = _room(contents, parts), zeros(count)
-    begin, v0, v1, v2 = 0, NONE, NONE, NONE
+    room = _room(contents, parts)
+    order = zeros(count)
+    begin = 0
+    v0 = NONE
+    v1 = NONE
+    v2 = NONE
     for end in ends:
         v0, v1, v2 = _sort_part(contents, room, order, begin, end)
         if v0 != NONE:
@@ -98,18 +105,21 @@ def in_order(contents: Contents, gaps: Column) -> QueueOrder:
 @part
 def _room(contents: Contents, parts: Column) -> Sorting:
     count = len(parts)
-    heads, rank = zeros(count), zeros(count)
+    heads = zeros(count)
+    rank = zeros(count)
     for value in range(count):
         heads[value] = contents.taken[value]
         for peek in range(contents.begin[value], contents.begin[value + 1]):
             heads[value] = min(heads[value], contents.returns[contents.peeks[peek]])
-    by_stored, by_head = _by(parts, contents.stored), _by(parts, heads)
+    by_stored = _by(parts, contents.stored)
+    by_head = _by(parts, heads)
     for place in range(count):
         rank[by_head[place]] = place
     for place in range(count):
         if is_made_up(contents, by_stored[place]):
             rank[by_stored[place]] = count + place
-    by_added, by_last = _by(parts, contents.added), _by(parts, contents.last)
+    by_added = _by(parts, contents.added)
+    by_last = _by(parts, contents.last)
     return Sorting(
         heads, by_added, by_last, by_stored, by_head, rank, zeros(count), zeros(count), zeros(count + 1)
     )
@@ -133,14 +143,21 @@ def _sort_part(
     head operations was invoked after the first of v1 had returned. Returns are looked through in their
     order, so both waits end once.
     """
-    added, stored, last, heads = contents.added, contents.stored, contents.last, room.heads
-    by_added, by_last, by_stored, by_head = room.by_added, room.by_last, room.by_stored, room.by_head
+    added = contents.added
+    stored = contents.stored
+    last = contents.last
+    heads = room.heads
+    by_added = room.by_added
+    by_last = room.by_last
+    by_stored = room.by_stored
+    by_head = room.by_head
     next_added = next_last = next_stored = next_head = next_second = begin
     for place in range(begin, end):
         next_stored = _remaining(by_stored, room.gone, next_stored, end)
         next_head = _remaining(by_head, room.gone, next_head, end)
         next_second = _remaining(by_head, room.gone, max(next_second, next_head + 1), end)
-        v0, v1 = by_stored[next_stored], by_head[next_head]
+        v0 = by_stored[next_stored]
+        v1 = by_head[next_head]
         v2 = by_head[next_second] if next_second < end else NONE
         while next_added < end and added[by_added[next_added]] < stored[v0]:
             _release(room, by_added[next_added], _ENQUEUES)
@@ -180,29 +197,38 @@ def write_steps(contents: Contents, order: QueueOrder) -> Written:
     room = len(order.values) + len(contents.peeks) + 1
     heads = Heads(zeros(room), zeros(room), zeros(room), zeros(room), zeros(len(order.values) + 1))
     room += len(order.values) + len(order.cuts)
-    calls, ranks, values, sees = zeros(room), zeros(room), zeros(room), zeros(room)
-    count, place, in_time = 0, 0, True
+    calls = zeros(room)
+    ranks = zeros(room)
+    values = zeros(room)
+    sees = zeros(room)
+    count = 0
+    place = 0
+    in_time = True
     for cut in range(len(order.ends)):
-        head, end = 0, order.ends[cut]
+        head = 0
+        end = order.ends[cut]
         listed = _list_heads(contents, order.values, place, end, heads)
         while in_time and (place < end or head < listed):
             if place < end and contents.added[order.values[place]] < heads.soonest[head]:
                 if contents.insertions[order.values[place]] != NONE:
-                    calls[count], values[count] = (
-                        contents.insertions[order.values[place]],
-                        order.values[place],
-                    )
+                    calls[count] = contents.insertions[order.values[place]]
+                    values[count] = order.values[place]
                     count += 1
                 place += 1
             elif heads.places[head] >= place or heads.soonest_stored[place] <= heads.invokes[head]:
                 in_time = False
             else:
-                calls[count], values[count] = heads.calls[head], order.values[heads.places[head]]
-                ranks[count], sees[count] = (1 if heads.calls[head] == NONE else 0), 1
+                calls[count] = heads.calls[head]
+                values[count] = order.values[heads.places[head]]
+                ranks[count] = 1 if heads.calls[head] == NONE else 0
+                sees[count] = 1
                 count += 1
                 head += 1
         if cut < len(order.cuts):
-            calls[count], ranks[count], values[count], sees[count] = order.cuts[cut], -1, NONE, 1
+            calls[count] = order.cuts[cut]
+            ranks[count] = -1
+            values[count] = NONE
+            sees[count] = 1
             count += 1
     steps = Steps(shorter(calls, count), shorter(ranks, count), shorter(values, count), shorter(sees, count))
     return Written(steps, in_time)
@@ -215,12 +241,16 @@ def _list_heads(contents: Contents, order: Column, begin: int, end: int, heads: 
         value = order[place]
         for peek in range(contents.begin[value], contents.begin[value + 1]):
             call = contents.peeks[peek]
-            heads.places[count], heads.calls[count] = place, call
-            heads.invokes[count], heads.soonest[count] = contents.invokes[call], contents.returns[call]
+            heads.places[count] = place
+            heads.calls[count] = call
+            heads.invokes[count] = contents.invokes[call]
+            heads.soonest[count] = contents.returns[call]
             count += 1
         if contents.asked[value] != NEVER:
-            heads.places[count], heads.calls[count] = place, contents.removals[value]
-            heads.invokes[count], heads.soonest[count] = contents.asked[value], contents.taken[value]
+            heads.places[count] = place
+            heads.calls[count] = contents.removals[value]
+            heads.invokes[count] = contents.asked[value]
+            heads.soonest[count] = contents.taken[value]
             count += 1
     heads.soonest[count] = heads.soonest_stored[end] = NEVER
     for head in range(count - 1, -1, -1):

@@ -90,7 +90,9 @@ class ReadByRead:
     """One search, which can be paused and continued."""
 
     def __init__(self, calls: Calls, guide: Guide, initial: Any) -> None:
-        self._calls, self._guide, self._states = calls, guide, guide.states
+        self._calls = calls
+        self._guide = guide
+        self._states = guide.states
         self._depths: dict[int, _Depth] = {}
         self._queue: list[tuple[float, int]] = []
         """A heap of the depths that have nodes, with the one whose turn it is first."""
@@ -146,7 +148,8 @@ class ReadByRead:
         if node.depth > self._furthest:
             for behind in range(self._furthest - MAX_DEPTHS, node.depth - MAX_DEPTHS):
                 self._depths.pop(behind, None)
-            self._furthest, self._fruitless_turns = node.depth, 0
+            self._furthest = node.depth
+            self._fruitless_turns = 0
 
     def _after(self, node: AfterRead, segment: Sequence[int]) -> AfterRead:
         """Return the node after a segment, and after all reads that need no further update."""
@@ -167,8 +170,12 @@ class ReadByRead:
 
     def _widened(self, node: AfterRead) -> AfterRead:
         """Return a node with the further calls that were invoked before any of its reads returned."""
-        invokes, returns, cursor = self._calls.invokes, self._calls.returns, node.cursor
-        reads, updates, timeouts = [*node.reads], [*node.updates], [*node.timeouts]
+        invokes = self._calls.invokes
+        returns = self._calls.returns
+        cursor = node.cursor
+        reads = [*node.reads]
+        updates = [*node.updates]
+        timeouts = [*node.timeouts]
         while cursor < len(invokes) and (not reads or invokes[cursor] < returns[reads[0]]):
             if returns[cursor] == FOREVER:
                 timeouts.append(cursor)
@@ -179,7 +186,8 @@ class ReadByRead:
 
 
 def _order_up_to(last: AfterRead) -> list[int]:
-    segments, node = [], last
+    segments = []
+    node = last
     while node.parent is not None:
         segments.append(node.segment)
         node = node.parent

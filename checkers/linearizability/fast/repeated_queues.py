@@ -71,8 +71,11 @@ class _Search:
     """One search over pairs, depth first."""
 
     def __init__(self) -> None:
-        self._enqueues, self._crashed, self._heads = Row(), Row(), Row()
-        self._lost, self._empties = Row(), Row()
+        self._enqueues = Row()
+        self._crashed = Row()
+        self._heads = Row()
+        self._lost = Row()
+        self._empties = Row()
         self._peeks: list[bool] = []
         self._count = 0
 
@@ -124,7 +127,8 @@ class _Search:
 
     def _ways(self, state: _State) -> Iterator[tuple[tuple[Row, int], _State]]:
         """Yield the calls that may come next, the best last, each with the state behind it."""
-        heads, empties = self._heads.soonest(state.heads), self._empties.soonest(state.empties)
+        heads = self._heads.soonest(state.heads)
+        empties = self._empties.soonest(state.empties)
         if state.first == NOTHING:
             enqueues = self._enqueues.soonest(state.enqueues)
             for place in self._found_empty(state, min(enqueues, heads), empties):
@@ -135,7 +139,8 @@ class _Search:
         before = min(heads, empties)
         if state.lost < len(self._lost.calls) and self._lost.invokes[state.lost] < before:
             yield (self._lost, state.lost), state._replace(lost=state.lost + 1, first=NOTHING)
-        dequeue, returned = NOTHING, FOREVER
+        dequeue = NOTHING
+        returned = FOREVER
         for place in self._heads.next(state.heads, before):
             if self._heads.values[place] != state.first:
                 continue
@@ -144,7 +149,8 @@ class _Search:
                 if empties == FOREVER:
                     return  # no later call needs it
             elif self._heads.returns[place] < returned:
-                dequeue, returned = place, self._heads.returns[place]
+                dequeue = place
+                returned = self._heads.returns[place]
         if dequeue != NOTHING:
             yield (self._heads, dequeue), state._replace(heads=state.heads.plus(dequeue), first=NOTHING)
 
@@ -212,7 +218,8 @@ def _merged(part: Sequence[tuple[Row, int]], *enqueues: Row) -> list[int]:
     soonest = [FOREVER]
     for _, _, returned, _ in reversed(rows[0]):
         soonest.append(min(soonest[-1], returned))
-    order, put = [], 0
+    order = []
+    put = 0
     for call, invoked, _, pair in rows[1]:
         while put < pair or soonest[len(rows[0]) - put] < invoked:
             order.append(rows[0][put][0])

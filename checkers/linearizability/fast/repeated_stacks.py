@@ -79,7 +79,9 @@ class _Search:
 
     def __init__(self, calls: Calls) -> None:
         self._all = calls
-        self._completed, self._pushes, self._pops = Row(), Row(), Row()
+        self._completed = Row()
+        self._pushes = Row()
+        self._pops = Row()
         self._what: list[int] = []
         self._numbers: dict[Hashable, int] = {}
         self._ways: dict[_Place, _Way] = {}

@@ -156,7 +156,8 @@ class Answers:
                     self._observations.setdefault(key, []).append(_Observation(revision, 0))
 
     def _see(self, cell: Mapping[str, Any], revision: int) -> None:
-        key, modified = cell["key"], cell.get("mod_revision")
+        key = cell["key"]
+        modified = cell.get("mod_revision")
         value = freeze(cell["value"]) if "value" in cell else None
         self._reported_values.add((key, value))
         if modified is None or modified > revision:
@@ -177,7 +178,8 @@ class Answers:
     def _note_comparisons(self, each: Call, revision: int) -> None:
         """Note the comparisons of a change that held, as observations of the revision before it."""
         for comparison in _comparisons(each):
-            key, modified = comparison["key"], comparison.get("mod_revision")
+            key = comparison["key"]
+            modified = comparison.get("mod_revision")
             if key in self.keys and modified is not None and comparison.get("result", "=") == "=":
                 self._observations.setdefault(key, []).append(_Observation(revision, modified))
 
@@ -339,9 +341,10 @@ def _actions(each: Call) -> Iterator[_Action]:
     succeeded = reported.get("succeeded") if _comparisons(each) else True
     answers = iter(reported.get("responses") or ())
     for name, unless in (("success", False), ("failure", True)):
-        for part in each.value.get(name, ()) if succeeded is not unless else ():
-            answer = next(answers, None) or {}
-            yield from (_Action(f, asked, answer) for f, asked in part.items())
+        if succeeded is not unless:
+            for part in each.value.get(name, ()):
+                answer = next(answers, None) or {}
+                yield from (_Action(f, asked, answer) for f, asked in part.items())
 
 
 def _comparisons(each: Call) -> Sequence[Mapping[str, Any]]:

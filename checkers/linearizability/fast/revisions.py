@@ -81,7 +81,8 @@ class _Timeline:
 
     def gather(self, watch: Watch) -> Outcome | None:
         """Sort the calls by revision, or report why that is impossible."""
-        returns, last_invocation = self.calls.returns, max(self.calls.invokes, default=0)
+        returns = self.calls.returns
+        last_invocation = max(self.calls.invokes, default=0)
         for call, each in enumerate(watch.over(self.described, "sorting the calls by revision")):
             revision = (each.result or {}).get("revision") if each.known else None
             if each.f == "revoke":
@@ -121,7 +122,8 @@ class _Timeline:
             gaps = (each for each in range(self.first + 1, self.last) if each not in self.takers)
             return self._missing(next(islice(gaps, len(begun), None), self.last))
         # From the end, since a gap must be filled before any call with a later revision returns.
-        limit, limits = FOREVER, {}
+        limit = FOREVER
+        limits = {}
         for revision in range(self.last, self.first, -1):
             limit = min([limit, *(returns[call] for call in self._at(revision))])
             if revision not in self.takers:
@@ -189,7 +191,9 @@ class _Search:
 
     def run(self) -> Outcome:
         """Return a linearization, or a refutation at the furthest revision reached."""
-        timeline, store, watch = self._timeline, self._store, self._watch
+        timeline = self._timeline
+        store = self._store
+        watch = self._watch
         steps: list[_Step] = []
         most = BASE_MAX_CHOICES + 4 * len(timeline.described)
         watch.begin("replaying the revisions", timeline.last - timeline.first)
@@ -217,11 +221,12 @@ class _Search:
     def _begin(self, revision: int) -> _Step:
         """Return the step with the calls that may take a revision in the current store."""
         step = _Step(revision, len(self._done), [], set())
-        for lacking in self._failed.get((revision, self._visible()), ()) if self._failed else ():
-            # This store failed before for want of these calls, and they are all used up again.
-            if lacking <= self._used:
-                step.lacking.update(lacking)
-                return step
+        if self._failed:
+            for lacking in self._failed.get((revision, self._visible()), ()):
+                # This store failed before for want of these calls, and they are all used up again.
+                if lacking <= self._used:
+                    step.lacking.update(lacking)
+                    return step
         taker = self._timeline.takers.get(revision)
         if taker is not None:
             step.left.append(taker)
@@ -246,7 +251,8 @@ class _Search:
 
     def _take(self, call: int) -> bool:
         """Apply a call to the store; return whether its response is correct."""
-        each, store = self._timeline.described[call], self._store
+        each = self._timeline.described[call]
+        store = self._store
         answer = store.serve(each.f, each.value)
         if answer is not None and (not each.known or agrees(each.result, answer)):
             self._done.append((call, store.replaced))
@@ -259,7 +265,8 @@ class _Search:
         """Record the store in which a call failed, if this is the furthest revision reached."""
         stuck = self._store.revision, call
         if stuck[0] > self._stuck[0]:
-            self._stuck, self._states = stuck, []
+            self._stuck = stuck
+            self._states = []
         if stuck == self._stuck and len(self._states) < MAX_EXPLAINED_STATES:
             self._states.append(self._store.state())
 
@@ -274,7 +281,8 @@ class _Search:
 
     def _kind(self, call: int) -> Hashable:
         """Return a key that is equal for loose calls with indistinguishable effects."""
-        each, answers = self._timeline.described[call], self._answers
+        each = self._timeline.described[call]
+        answers = self._answers
         put = tuple((key, answers.is_reported(key, value) and freeze(value)) for key, value in written(each))
         if each.f == "txn":
             return put, freeze(each.value.get("compare")), freeze(_without_values(each.value))
@@ -282,14 +290,17 @@ class _Search:
 
     def _visible(self) -> Hashable:
         """Return the still observable state of the keys that loose calls may have changed."""
-        cells, answers = self._store.cells, self._answers
+        cells = self._store.cells
+        answers = self._answers
         revision = self._store.revision + 1
         return frozenset(answers.visible(key, cells[key], revision) for key in answers.keys if key in cells)
 
     def _fitting(self, revision: int, lacking: set[int]) -> list[int]:
         """Return the loose calls that may take a revision, one of a kind, the best last."""
-        timeline, limit = self._timeline, self._timeline.limits[revision]
-        ranked, tried = [], set()
+        timeline = self._timeline
+        limit = self._timeline.limits[revision]
+        ranked = []
+        tried = set()
         used: dict[Hashable, list[int]] = {}
         settled = self._answers.settled.get(revision)
         for call, kind in zip(timeline.loose, self._kinds, strict=True):
@@ -311,7 +322,9 @@ class _Search:
 
     def _rank(self, call: int, revision: int) -> Rank | None:
         """Rank a loose call for a revision; None if it can't have taken it."""
-        each, store, answers = self._timeline.described[call], self._store, self._answers
+        each = self._timeline.described[call]
+        store = self._store
+        answers = self._answers
         self._watch.turn()
         store.serve(each.f, each.value)
         replaced = store.replaced

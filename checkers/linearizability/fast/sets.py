@@ -89,7 +89,8 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 @kernel
 def _walk(roles: Column, invokes: Column, returns: Column, present: int, order: Column) -> tuple[int, int]:
     """Return the first call that can't return and how many had begun, or `_NO_CALL` and the order's size."""
-    count, begun = len(roles), 0
+    count = len(roles)
+    begun = 0
     walk = _Walk(
         counting(count), zeros(count + 1), zeros(count + 1), zeros(count), zeros(count), order, zeros(3)
     )
@@ -149,5 +150,6 @@ def _turn(walk: _Walk) -> bool:
 
 @part
 def _linearize(walk: _Walk, call: int) -> None:
-    walk.done[call], walk.order[walk.state[_ORDERED]] = 1, call
+    walk.done[call] = 1
+    walk.order[walk.state[_ORDERED]] = call
     walk.state[_ORDERED] += 1

@@ -82,14 +82,17 @@ def _lay_out(given: Accesses, sizes: Column, initials: Column, rows: _Rows) -> i
         begin, end = end, end + sizes[key]
         if not _suits_zones(given, begin, end, initials[key]):
             continue
-        rows.keys[count], rows.calls[count] = key, NO_CALL
+        rows.keys[count] = key
+        rows.calls[count] = NO_CALL
         rows.writes[count] = initials[key] * len(sizes) + key
-        rows.invokes[count], rows.returns[count] = now, now + 1
+        rows.invokes[count] = now
+        rows.returns[count] = now + 1
         count += 1
         now += 2
         shift = now - given.invokes[begin]
         for call in range(begin, end):
-            rows.keys[count], rows.calls[count] = key, call - begin
+            rows.keys[count] = key
+            rows.calls[count] = call - begin
             if given.reads[call] != NONE:
                 rows.reads[count] = given.reads[call] * len(sizes) + key
             if given.writes[call] != NONE:

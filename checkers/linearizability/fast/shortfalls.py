@@ -151,7 +151,8 @@ def _weights(numbers: Mapping[str, int], accounts: Sequence[str], sign: int) -> 
 
 def _refutation(calls: Calls, chains: _Chains, last: int, accounts: Sequence[str], sign: int) -> Refutation:
     """Trace the rises back from the last read. The read after the greatest rise comes first in the core."""
-    pairs, read = [], last
+    pairs = []
+    read = last
     while read != NO_READ:
         start = chains.starts[read]
         if start != NO_READ:
@@ -180,7 +181,8 @@ def _first_shortfall(ledger: _Ledger, weights: Column, chains: _Chains) -> int:
         if not ledger.has_returned[call]:
             supply += max(chains.values[call], 0)
         elif ledger.is_read[call] and not event & 1:
-            chains.starts[call], chains.befores[call] = start, best
+            chains.starts[call] = start
+            chains.befores[call] = best
         elif ledger.is_read[call]:
             total = _greatest_sum(chains, call)
             if total > supply:
@@ -195,7 +197,8 @@ def _first_shortfall(ledger: _Ledger, weights: Column, chains: _Chains) -> int:
 @part
 def _greatest_sum(chains: _Chains, read: int) -> int:
     """Note and return the greatest sum of shortfalls up to a read."""
-    start, before = chains.starts[read], chains.befores[read]
+    start = chains.starts[read]
+    before = chains.befores[read]
     total = 0 if before == NO_READ else chains.sums[before]
     if start != NO_READ and chains.sums[start] + chains.lower[read] - chains.upper[start] > total:
         total = chains.sums[start] + chains.lower[read] - chains.upper[start]
@@ -213,7 +216,8 @@ def _bound_rests(ledger: _Ledger, weights: Column, chains: _Chains) -> None:
     losses_begun = 0
     losses_returned = 0
     for event in ledger.events:
-        call, is_return = event >> 1, event & 1
+        call = event >> 1
+        is_return = event & 1
         if not is_return:
             chains.values[call] = 0
             for term in range(ledger.firsts[call], ledger.firsts[call + 1]):

@@ -96,7 +96,9 @@ def take_out_all(contents: Contents, placements: Placements) -> Stuck:
     while row.pending[0] > 0:
         row.pending[0] -= 3  # pop a triple
         top = row.pending[0]
-        start, end, last = row.pending[top + 1], row.pending[top + 2], row.pending[top + 3]
+        start = row.pending[top + 1]
+        end = row.pending[top + 2]
+        last = row.pending[top + 3]
         place = _bottom(contents, row, start, end, last)
         if place == NONE:
             return _stuck(contents, row, start, end, last)
@@ -111,13 +113,16 @@ def take_out_all(contents: Contents, placements: Placements) -> Stuck:
 @part
 def _lay_out(contents: Contents) -> _Row:
     values = certain(contents)
-    count, last = len(values), at_places(contents.last, values)
-    added, pop_from_end = at_places(contents.added, values), zeros(count)
+    count = len(values)
+    last = at_places(contents.last, values)
+    added = at_places(contents.added, values)
+    pop_from_end = zeros(count)
     for place in range(count):
         last[place] = min(last[place], FOREVER)
         # Counted back from the end of time, so that the pop that returned last ranks best.
         pop_from_end[place] = NEVER - contents.taken[values[place]]
-    by_push, by_pop = _least_is_best(added), _least_is_best(pop_from_end)
+    by_push = _least_is_best(added)
+    by_pop = _least_is_best(pop_from_end)
     return _Row(
         values,
         at_places(contents.first, values),
@@ -139,7 +144,9 @@ def _lay_out(contents: Contents) -> _Row:
 def _least_is_best(numbers: Column) -> _Ranking:
     """Rank the places by their numbers; of equal ones the first is better."""
     count = len(numbers)
-    rising, places, ranks = counting(count), zeros(count), zeros(count)
+    rising = counting(count)
+    places = zeros(count)
+    ranks = zeros(count)
     sort_by(numbers, rising)
     for rank in range(count):
         places[rank] = rising[count - 1 - rank]
@@ -149,7 +156,8 @@ def _least_is_best(numbers: Column) -> _Ranking:
 
 @part
 def _divide_all(row: _Row) -> None:
-    start, last = 0, NONE
+    start = 0
+    last = NONE
     for place in range(len(row.first)):
         if row.first[place] > last and place > start:
             _add_stretch(row, start, place, last)
@@ -162,7 +170,9 @@ def _divide_all(row: _Row) -> None:
 @part
 def _add_stretch(row: _Row, start: int, end: int, last: int) -> None:
     top = row.pending[0]
-    row.pending[top + 1], row.pending[top + 2], row.pending[top + 3] = start, end, last
+    row.pending[top + 1] = start
+    row.pending[top + 2] = end
+    row.pending[top + 3] = last
     row.pending[0] = top + 3
 
 
@@ -181,7 +191,8 @@ def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> i
         change(row.waiting, place, NOTHING)
         change(row.bottoms, place, row.by_pop.ranks[place])
         place = _best(row.waiting, row.by_push, start, end)
-    found, prevented = NONE, 0
+    found = NONE
+    prevented = 0
     # The best candidate is the one whose pop returned last. If that is too early, so are all others.
     while found == NONE:
         place = _best(row.bottoms, row.by_pop, start, end)
@@ -207,7 +218,8 @@ def _peeks_fit(contents: Contents, row: _Row, place: int, gap_before: int, gap_a
         change(row.present_until, place, NOTHING)
     for at in range(begin, end):
         peek = row.peeks[at]
-        gap, latest = max(contents.invokes[peek], gap_before), min(contents.returns[peek] - 1, gap_after)
+        gap = max(contents.invokes[peek], gap_before)
+        latest = min(contents.returns[peek] - 1, gap_after)
         while gap <= latest:
             reach = greatest(row.present_until, 0, _begun(row, gap))
             if reach <= gap:
@@ -275,13 +287,16 @@ def _split(row: _Row, start: int, end: int, last: int, taken: int) -> None:
             last = reach
             break
         _add_stretch(row, start, place, reach)
-        start, reach = place, row.last[place]
+        start = place
+        reach = row.last[place]
     _add_stretch(row, start, end, last)
 
 
 @part
 def _stuck(contents: Contents, row: _Row, start: int, end: int, last: int) -> Stuck:
-    values, peeks, count = zeros(end - start), filled(len(contents.first), NONE), 0
+    values = zeros(end - start)
+    peeks = filled(len(contents.first), NONE)
+    count = 0
     for place in range(start, end):
         value = row.values[place]
         if row.next_remaining[place] == place:
@@ -294,7 +309,8 @@ def _stuck(contents: Contents, row: _Row, start: int, end: int, last: int) -> St
 
 def contradiction(contents: Contents, stuck: Stuck) -> list[int]:
     """Return a few values of a stretch of which none can be the bottom."""
-    values, chosen = column(stuck.values), dict[int, None]()
+    values = column(stuck.values)
+    chosen = dict[int, None]()
     pending = plain(covering(contents, values, stuck.first, stuck.last))
     while pending:
         value = pending.pop()

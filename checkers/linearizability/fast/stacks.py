@@ -102,7 +102,8 @@ def _place_all(contents: Contents, gaps: Column) -> _Solution:
         return _Solution(Steps(zeros(0), zeros(0), zeros(0), zeros(0)), stuck)
     for place in range(len(gaps)):
         put(placements, gaps[place], LOOKS, first_place(placements), SEES, NONE, contents.empties[place])
-    made_up, count = zeros(len(contents.first)), 0
+    made_up = zeros(len(contents.first))
+    count = 0
     for value in range(len(made_up)):
         if contents.first[value] > contents.last[value]:
             if is_made_up(contents, value):
@@ -128,15 +129,19 @@ def _at_once(contents: Contents, value: int, gap: int, placements: Placements) -
 @part
 def _put_in(contents: Contents, placed: Placed, values: Column, placements: Placements) -> Placed:
     """Insert values with a made-up pop, each where the next call that sees a value below it comes latest."""
-    disturbed, count = _disturbed(placed, len(contents.first)), len(placed.gaps)
-    places, gaps, order = zeros(len(values)), zeros(len(values)), counting(len(values))
+    disturbed = _disturbed(placed, len(contents.first))
+    count = len(placed.gaps)
+    places = zeros(len(values))
+    gaps = zeros(len(values))
+    order = counting(len(values))
     for at in order:
         gap = contents.first[values[at]] - 1
         best = first_from(placed.gaps, 0, count, seen_last(contents, values[at]))
         for place in range(best, first_from(placed.gaps, 0, count, gap + 1) + 1):
             if disturbed[place] >= disturbed[best]:
                 best = place
-        places[at], gaps[at] = best, min(gap, placed.gaps[best]) if best < count else gap
+        places[at] = best
+        gaps[at] = min(gap, placed.gaps[best]) if best < count else gap
     sort_by(gaps, order)
     sort_by(places, order)
     clear(placements)  # all calls are put again, this time in their order
@@ -161,7 +166,8 @@ def _put_in(contents: Contents, placed: Placed, values: Column, placements: Plac
 @part
 def _ranks(placed: Placed, values: int) -> Column:
     """Return when each value is pushed, from 1 on. The last place, that of `NONE`, is below all."""
-    ranks, pushed = filled(values + 1, NONE), 0
+    ranks = filled(values + 1, NONE)
+    pushed = 0
     for place in range(len(placed.does)):
         if placed.does[place] == ADDS:
             pushed += 1
@@ -172,9 +178,13 @@ def _ranks(placed: Placed, values: int) -> Column:
 @part
 def _disturbed(placed: Placed, values: int) -> Column:
     """Return, for each place around the calls, the next call that sees a value below that place."""
-    count, rank_of = len(placed.does), _ranks(placed, values)
-    disturbed, places, ranks = filled(count + 1, count), zeros(count), zeros(count)
-    seeing, above = 0, largest(rank_of, 0) + 1
+    count = len(placed.does)
+    rank_of = _ranks(placed, values)
+    disturbed = filled(count + 1, count)
+    places = zeros(count)
+    ranks = zeros(count)
+    seeing = 0
+    above = largest(rank_of, 0) + 1
     for place in range(count - 1, -1, -1):
         rank = rank_of[placed.values[place]]
         if placed.does[place] == ADDS:
@@ -182,7 +192,8 @@ def _disturbed(placed: Placed, values: int) -> Column:
         else:
             while seeing > 0 and ranks[seeing - 1] >= rank:
                 seeing -= 1
-            ranks[seeing], places[seeing] = rank, place
+            ranks[seeing] = rank
+            places[seeing] = place
             seeing += 1
         nearest = first_from(ranks, 0, seeing, above) - 1
         if nearest >= 0:
@@ -193,11 +204,18 @@ def _disturbed(placed: Placed, values: int) -> Column:
 @part
 def _steps(placed: Placed, count: int) -> Steps:
     """Return the steps of `count` values. The rank of a value is its place among the pushes."""
-    rank_of, room, done = _ranks(placed, count), len(placed.calls), 0
-    calls, ranks, values, sees = zeros(room), zeros(room), zeros(room), zeros(room)
+    rank_of = _ranks(placed, count)
+    room = len(placed.calls)
+    done = 0
+    calls = zeros(room)
+    ranks = zeros(room)
+    values = zeros(room)
+    sees = zeros(room)
     for place in range(room):
         if placed.does[place] != ADDS or placed.calls[place] != NONE:
-            calls[done], values[done] = placed.calls[place], placed.values[place]
-            ranks[done], sees[done] = rank_of[values[done]], placed.does[place] != ADDS
+            calls[done] = placed.calls[place]
+            values[done] = placed.values[place]
+            ranks[done] = rank_of[values[done]]
+            sees[done] = placed.does[place] != ADDS
             done += 1
     return Steps(shorter(calls, done), shorter(ranks, done), shorter(values, done), shorter(sees, done))

@@ -101,7 +101,8 @@ class _Keys:
 
     def refuted(self, name: Hashable) -> RefutedView | None:
         """Check the view of a whole key; if it is refuted or too large, try views of a few elements."""
-        key, members = self._names[name], self.members[name]
+        key = self._names[name]
+        members = self.members[name]
         parts = {call: self._model.seen_by(self._call(call), key) for call in members}
         whole = self._view(key, parts, None)
         outcome = self._walked(whole)
@@ -144,7 +145,8 @@ class _Keys:
 
     def _view(self, key: Any, parts: Mapping[int, Call], elements: list[Any] | None) -> View:
         """Build a view from projected calls, without empty ones and crashed observers."""
-        calls, table = self._calls, KindTable(self._model, self._initial)
+        calls = self._calls
+        table = KindTable(self._model, self._initial)
         numbers: dict[Hashable, int] = {}
         seen = Calls(calls.key, [], [], [], [])
         for call, part in parts.items():

@@ -89,14 +89,19 @@ class TransferSets:
                 self.was_cut_short = True
             elif not required & refused and (transfer, required) not in tried:
                 tried.add((transfer, required))
-                added, total = required | 1 << place, cost + own_cost + required.bit_count()
+                added = required | 1 << place
+                total = cost + own_cost + required.bit_count()
                 yield from self._extended(self._less(missing, added), chosen | added, refused, total, costs)
             refused |= 1 << place
 
     def _scarcest(self, missing: Sequence[int], free: int) -> tuple[int, int]:
         """Return the fewest options of which a set needs one, and the least number that it still needs."""
-        touching, largest = self._touching, self._largest
-        fewest, candidates, into, out_of = len(self._options) + 1, 0, 0, 0
+        touching = self._touching
+        largest = self._largest
+        fewest = len(self._options) + 1
+        candidates = 0
+        into = 0
+        out_of = 0
         for account, amount in enumerate(missing):
             if amount:
                 needed = -(-abs(amount) // largest)
@@ -108,7 +113,8 @@ class TransferSets:
                 if own.bit_count() < needed:
                     return 0, 0
                 if own.bit_count() < fewest:
-                    fewest, candidates = own.bit_count(), own
+                    fewest = own.bit_count()
+                    candidates = own
         return candidates, max(into, out_of)
 
     def _less(self, missing: Sequence[int], added: int) -> list[int]:

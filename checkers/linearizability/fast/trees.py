@@ -44,10 +44,13 @@ def change(tree: Column, place: int, number: int) -> None:
 @part
 def greatest(tree: Column, begin: int, end: int) -> int:
     """Return the greatest number from `begin` up to but excluding `end`."""
-    begin, end, most = begin + (len(tree) >> 1), end + (len(tree) >> 1), NOTHING
+    begin = begin + (len(tree) >> 1)
+    end = end + (len(tree) >> 1)
+    most = NOTHING
     while begin < end:
         most = max(most, tree[begin] if begin & 1 else NOTHING, tree[end - 1] if end & 1 else NOTHING)
-        begin, end = (begin + 1) >> 1, end >> 1
+        begin = (begin + 1) >> 1
+        end = end >> 1
     return most
 
 

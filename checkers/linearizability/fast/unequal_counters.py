@@ -46,8 +46,10 @@ def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None
     is_plain = all(each.f in ("add", "read") for each in described)
     if len(signs) != 1 or not is_plain or not is_worth_trying(watch.budget):
         return None
-    sign, initial = signs.pop(), kinds.values[kinds.initial] or 0
-    levels, amounts = {}, {}
+    sign = signs.pop()
+    initial = kinds.values[kinds.initial] or 0
+    levels = {}
+    amounts = {}
     for call, each in enumerate(watch.over(described, "classifying the calls")):
         if each.f == "read" and each.known and each.result is not ANYTHING:
             levels[call] = sign * (each.result - initial)
@@ -62,7 +64,9 @@ class _LikelyAdditions:
 
     def __init__(self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int]) -> None:
         self._invokes, self._returns = calls.invokes, calls.returns
-        self.states, self._amounts, self._levels = levels, amounts, sorted({0, *levels.values()})
+        self.states = levels
+        self._amounts = amounts
+        self._levels = sorted({0, *levels.values()})
         self._due: list[list[int]] = [[] for _ in self._levels]
         """The additions by their last levels. Each needs a gap that is large enough for it."""
         gaps = [0, *(above - below for below, above in pairwise(self._levels))]
@@ -76,7 +80,8 @@ class _LikelyAdditions:
 
     def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
         read = min(node.reads, key=self.states.__getitem__)
-        gap, short = self.states[read] - node.state, []
+        gap = self.states[read] - node.state
+        short = []
         for chosen, left, rest in islice(self._sets(node.updates, gap, self._invokes[read]), MAX_SETS):
             if rest:
                 short.append((chosen, left, rest))

@@ -78,7 +78,8 @@ def _place_all(contents: Contents, gaps: Column) -> Steps:
     for value in range(len(contents.first)):
         _place(contents, value, placements)
     placed = in_order(placements)
-    ranks, sees = zeros(len(placed.calls)), zeros(len(placed.calls))
+    ranks = zeros(len(placed.calls))
+    sees = zeros(len(placed.calls))
     for place in range(len(ranks)):
         sees[place] = placed.values[place] == NONE
         ranks[place] = _EMPTY if sees[place] else _MADE_UP
@@ -88,7 +89,8 @@ def _place_all(contents: Contents, gaps: Column) -> Steps:
 @part
 def _place(contents: Contents, value: int, placements: Placements) -> None:
     """Place each operation of a value, including a made-up removal."""
-    comes, goes = contents.first[value] - 1, contents.last[value]
+    comes = contents.first[value] - 1
+    goes = contents.last[value]
     at_once = goes <= comes
     if contents.insertions[value] != NONE:
         put(placements, comes, COMES, value, ADDS, value, contents.insertions[value])
@@ -105,5 +107,6 @@ def _place(contents: Contents, value: int, placements: Placements) -> None:
             peek,
         )
     if contents.asked[value] != NEVER:
-        gap, phase = comes if at_once else goes, COMES if at_once else LEAVES
+        gap = comes if at_once else goes
+        phase = COMES if at_once else LEAVES
         put(placements, gap, phase, value, REMOVES, value, contents.removals[value])

@@ -161,7 +161,10 @@ def find_stale_read(calls: Accesses, core: Column) -> int:
         later = 0 if value == INITIAL else _invoked_before(calls, calls.returns[shown])
         other = first_write_from[later]
         if other != NO_CALL and other != writer[value] and calls.returns[other] < calls.invokes[call]:
-            core[0], core[1], core[2], core[3] = writer[value], shown, other, call
+            core[0] = writer[value]
+            core[1] = shown
+            core[2] = other
+            core[3] = call
             return 1
     return 0
 
@@ -177,7 +180,8 @@ def _first_to_return(calls: Accesses, call: int, other: int) -> int:
 @part
 def _invoked_before(calls: Accesses, position: int) -> int:
     """Return how many calls were invoked before a position."""
-    low, high = 0, len(calls.invokes)
+    low = 0
+    high = len(calls.invokes)
     while low < high:
         middle = (low + high) // 2
         if calls.invokes[middle] < position:
@@ -236,11 +240,14 @@ def observed_values(calls: Accesses) -> Column:
     """Return for each value whether it is observed."""
     observed = zeros(calls.values)
     # A stack of the observed values whose crashed writers have yet to be looked at.
-    pending, height = zeros(calls.values), 0
+    pending = zeros(calls.values)
+    height = 0
     # For each value, a linked list of the crashed cas that write it.
-    first_cas, next_cas = filled(calls.values, NO_CALL), zeros(len(calls.reads))
+    first_cas = filled(calls.values, NO_CALL)
+    next_cas = zeros(len(calls.reads))
     for call in range(len(calls.reads)):
-        value, written = calls.reads[call], calls.writes[call]
+        value = calls.reads[call]
+        written = calls.writes[call]
         if value != NONE and calls.returns[call] != FOREVER:
             height = _observe(observed, pending, height, value)
         elif NONE not in (value, written):
@@ -260,7 +267,8 @@ def _observe(observed: Column, pending: Column, height: int, value: int) -> int:
     """Mark a value and push it, unless it is marked already. Return the new height of the stack."""
     if observed[value]:
         return height
-    observed[value], pending[height] = 1, value
+    observed[value] = 1
+    pending[height] = value
     return height + 1
 
 
@@ -288,7 +296,8 @@ def find_readers(calls: Accesses, clusters: Clusters, aside: Column) -> int:
 @kernel
 def find_heads(calls: Accesses, clusters: Clusters) -> Column:
     """Step 3: return the first cluster of each block. A block's number is the place of its head."""
-    heads, count = zeros(len(clusters.listed)), 0
+    heads = zeros(len(clusters.listed))
+    count = 0
     for cluster in clusters.listed:
         if cluster != NO_CALL and not _is_cas(calls, cluster):
             heads[count] = cluster
@@ -377,9 +386,11 @@ def _append_cluster(calls: Accesses, clusters: Clusters, cluster: int, order: Co
 @part
 def _add_to_zone(calls: Accesses, blocks: Blocks, block: int, call: int) -> None:
     if calls.returns[call] < blocks.first_return[block]:
-        blocks.first_return[block], blocks.first_to_return[block] = calls.returns[call], call
+        blocks.first_return[block] = calls.returns[call]
+        blocks.first_to_return[block] = call
     if calls.invokes[call] > blocks.last_invocation[block]:
-        blocks.last_invocation[block], blocks.last_invoked[block] = calls.invokes[call], call
+        blocks.last_invocation[block] = calls.invokes[call]
+        blocks.last_invoked[block] = call
 
 
 @kernel

@@ -87,7 +87,11 @@ class Searches:
     """The search problem of one key, and the algorithms tried on it so far."""
 
     def __init__(self, calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> None:
-        self.calls, self.kinds, self.model, self.initial, self.budget = calls, kinds, model, initial, budget
+        self.calls = calls
+        self.kinds = kinds
+        self.model = model
+        self.initial = initial
+        self.budget = budget
         self.tried: list[Tried] = []
         self.greedy: Greedy | None = None
         self.optimistic: OptimisticSearch | None = None
@@ -101,7 +105,8 @@ class Searches:
         return self._first_outcome()._replace(tried=self.tried)
 
     def _first_outcome(self) -> Decided:
-        calls, budget = self.calls, self.budget
+        calls = self.calls
+        budget = self.budget
         if len(calls.kinds) < COMPILED_SEARCH_MIN_CALLS:
             decided = self.at_once() or self.optimistically()
             if decided is not None:
@@ -137,7 +142,8 @@ class Searches:
         if self.optimistic is None:
             problem = optimistic.problem_of(self.calls, self.kinds, self.model, self.initial)
             self.optimistic = optimistic.OptimisticSearch(problem)
-        search, patience = self.optimistic, optimistic.first_patience(self.calls) + steps
+        search = self.optimistic
+        patience = optimistic.first_patience(self.calls) + steps
         pause = min(patience, optimistic.SUSPICION_STEPS) if is_first_turn else patience
         try:
             order = search.run(self.budget, pause)
@@ -169,7 +175,8 @@ class Searches:
 
     def at_once(self) -> Decided | None:
         """Try the kernels on a register, unless the budget limits work: these steps are not counted."""
-        calls, steps = self.calls, STEPS_PER_CALL * len(self.calls.kinds)
+        calls = self.calls
+        steps = STEPS_PER_CALL * len(self.calls.kinds)
         is_flat = self.is_flat
         is_ours = type(self.model) in OF_ONE_VALUE
         if len(calls.kinds) < KERNELS_FIRST_MIN_CALLS or self.budget.is_counted or not (is_flat or is_ours):
@@ -276,7 +283,8 @@ class Searches:
 
     def by_turns(self) -> Decided:
         """Alternate the searches that can take the key, doubling the limit."""
-        most, before = self.size, len(self.tried)
+        most = self.size
+        before = len(self.tried)
         lead = 1
         if len(self.calls.kinds) <= MAX_EXPLAINED_CALLS and FOREVER not in self.calls.returns:
             lead = OPTIMISTIC_LEAD

@@ -139,14 +139,18 @@ class Walk:
     def configurations(self) -> Iterator[Configuration]:
         """Yield the configurations that are alive now."""
         for configuration in self.alive:
-            node, mask = configuration >> self.width, configuration & self.full
+            node = configuration >> self.width
+            mask = configuration & self.full
             state, used = self.nodes[node] if self.supply.size else (node, 0)
             taken = [opening.call for bit, opening in self.open.by_bit.items() if mask & bit]
             yield Configuration(self.transitions.states[state], taken, self._crashed(used))
 
     def _invoke_until(self, position: int) -> None:
-        invokes, returns, kinds = self.calls.invokes, self.calls.returns, self.calls.kinds
-        upcoming, count = self._upcoming, len(kinds)
+        invokes = self.calls.invokes
+        returns = self.calls.returns
+        kinds = self.calls.kinds
+        upcoming = self._upcoming
+        count = len(kinds)
         while upcoming < count and invokes[upcoming] < position:
             kind = kinds[upcoming]
             if returns[upcoming] == FOREVER:
@@ -158,7 +162,8 @@ class Walk:
 
     def decide(self, until: int = FOREVER) -> Outcome:
         """Walk to the end, or up to a position, or to the first return that no configuration survives."""
-        returns, count = self.calls.returns, len(self.calls.kinds)
+        returns = self.calls.returns
+        count = len(self.calls.kinds)
         completed = [call for call, returned in enumerate(returns) if returned < until]
         completed.sort(key=returns.__getitem__)
         extend = self._extend_with_crashed if self.supply.size else self._extend
@@ -207,9 +212,14 @@ class Walk:
         self, waiting: list[tuple[int, Trail]], wanted: int, survivors: dict[int, Trail]
     ) -> None:
         """Linearize open calls in every order until the wanted one is in; no crashed call can help."""
-        width, full, opened, nodes = self.width, self.full, self.open.by_bit, self.nodes
+        width = self.width
+        full = self.full
+        opened = self.open.by_bit
+        nodes = self.nodes
         crashed = self.supply.size > 0
-        memo, step, spend = self.transitions.memo, self.transitions.step, self.budget.spend
+        memo = self.transitions.memo
+        step = self.transitions.step
+        spend = self.budget.spend
         observers, mutators = self.open.observers, self.open.mutators
         seen = {configuration for configuration, _ in waiting}
         while waiting:
@@ -272,7 +282,8 @@ class Walk:
             if not levels[level]:
                 del levels[level]
             self.budget.spend()
-            node, mask = configuration >> self.width, configuration & self.full
+            node = configuration >> self.width
+            mask = configuration & self.full
             state, used = self.nodes[node]
             mask, trail = self.absorb(state, mask, trail)
             uses = visited.setdefault((state, mask), [])
@@ -334,7 +345,9 @@ class Walk:
 
     def _keep_undominated(self, survivors: dict[int, Trail]) -> None:
         """Drop the configurations that use a superset of what another, otherwise equal one uses."""
-        nodes, width, full = self.nodes, self.width, self.full
+        nodes = self.nodes
+        width = self.width
+        full = self.full
         kept: dict[tuple[int, int], list[int]] = {}
         by_use = sorted(survivors, key=lambda configuration: nodes[configuration >> width].used.bit_count())
         for configuration in by_use:
@@ -369,8 +382,9 @@ class Walk:
     def _passed(self, call: int, alive: Iterable[int]) -> Passed:
         """Describe the configurations that were alive just after a return."""
         needed = -1 if self.supply.size else 0
-        for configuration in alive if needed else ():
-            needed &= self.nodes[configuration >> self.width].used
+        if needed:
+            for configuration in alive:
+                needed &= self.nodes[configuration >> self.width].used
         return Passed(call, self._states(alive), tuple(sorted(self._crashed(needed))))
 
     def _crashed(self, used: int) -> list[int]:

@@ -83,7 +83,9 @@ class Supply:
         available = self._available
         if not available or not self._flat:
             return available
-        reads, differs, writers = self._kinds.reads, self._kinds.differs, self._writers
+        reads = self._kinds.reads
+        differs = self._kinds.differs
+        writers = self._writers
         pending = []
         for kind in open_kinds:
             if differs[kind] != NONE:

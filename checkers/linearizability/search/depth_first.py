@@ -124,7 +124,8 @@ class _Search:
 
     def _settle(self, node: _Node) -> _Node:
         """Linearize observers, and let calls return as long as those that are next are linearized."""
-        stages, walk = self.stages, self._walk
+        stages = self.stages
+        walk = self._walk
         state, used, mask = node
         while stages.stage < len(stages.completed):
             mask, observers = walk.absorb(state, mask, None)
@@ -208,7 +209,8 @@ class _Stages:
 
     def back(self) -> None:
         """Undo the last step forward. Open calls get the bits that they had."""
-        calls, begun = self._walk.calls, self._begun.pop()
+        calls = self._walk.calls
+        begun = self._begun.pop()
         while self.invoked > begun:
             self.invoked -= 1
             if calls.returns[self.invoked] == FOREVER:

@@ -78,7 +78,9 @@ class _DeadEnd:
     """The windows around one return."""
 
     def __init__(self, calls: Calls, kinds: Kinds, model: Model, budget: Budget, passed: int) -> None:
-        self._calls, self._model, self._budget = calls, model, budget
+        self._calls = calls
+        self._model = model
+        self._budget = budget
         self._values = [*kinds.values]
         self._kinds = with_crashed(kinds)._replace(values=self._values)
         returns = sorted(returned for returned in calls.returns if returned != FOREVER)
@@ -134,7 +136,9 @@ class _DeadEnd:
         return () if batch is None else batch.windows
 
     def _through(self, window: Window) -> _Shown:
-        calls, members, crashed = self._calls, [], set()
+        calls = self._calls
+        members = []
+        crashed = set()
         for call in range(bisect_left(calls.invokes, window.end + 1)):
             returned = calls.returns[call]
             if returned < window.invoked or not window.shows(invoked := calls.invokes[call], returned):
@@ -174,7 +178,8 @@ class _DeadEnd:
         return False
 
     def _decide(self, shown: _Shown, algorithm: str, most: int) -> Outcome:
-        initial, share = shown.window.initial, self._budget.part(configurations=most)
+        initial = shown.window.initial
+        share = self._budget.part(configurations=most)
         kinds = self._kinds._replace(initial=initial)
         outcome = SEARCHES[algorithm](shown.calls, kinds, self._model, self._values[initial], share)
         self._budget.absorb(share)

@@ -146,7 +146,8 @@ class _Stages(list[_Stage]):
         self._invoked = 0
 
     def add_next(self) -> None:
-        problem, number = self._problem, len(self)
+        problem = self._problem
+        number = len(self)
         position = problem.returns[self.by_return[number]]
         while self._invoked < len(problem.kinds) and problem.invokes[self._invoked] < position:
             if self._invoked in self._rank:
@@ -264,7 +265,8 @@ class OptimisticSearch:
     def _pass_returns(self, node: Node) -> Node:
         """Order the queries that fit the state, and pass the returns of all calls that are ordered."""
         stage, state, ordered, used, trail = node
-        stages, step = self._stages, self._problem.step
+        stages = self._stages
+        step = self._problem.step
         asked = 0
         while stage < self.completed:
             if stage == len(stages):
@@ -324,7 +326,8 @@ class OptimisticSearch:
     def _timeout_moves(self, node: Node, level: int, untried: int, count: int) -> Iterator[Node]:
         """Yield the nodes after the latest untried timeouts, one of each kind. The next level tries more."""
         stage, state, ordered, used, trail = node
-        kinds, timeouts = self._problem.kinds, self._stages.timeouts
+        kinds = self._problem.kinds
+        timeouts = self._stages.timeouts
         latest: list[int] = []
         while untried and len(latest) < count:
             latest.append(untried.bit_length() - 1)

@@ -55,7 +55,8 @@ def next_return(calls: Calls, configuration: Configuration) -> int:
 
 def steps(calls: Calls, transitions: Transitions) -> Iterator[Step]:
     """Yield the steps from every configuration that can be reached."""
-    seen, waiting = {START}, [START]
+    seen = {START}
+    waiting = [START]
     while waiting:
         source = waiting.pop()
         deadline = next_return(calls, source)

@@ -71,7 +71,8 @@ class Transitions:
 
     def _accessed(self, kind: int, state: int) -> int:
         """Return the state after an access, by the ids of values alone."""
-        kinds, held = self._kinds, self._values[state]
+        kinds = self._kinds
+        held = self._values[state]
         if kinds.reads[kind] not in (NONE, held) or kinds.differs[kind] == held:
             return IMPOSSIBLE
         written = kinds.writes[kind]
@@ -129,7 +130,9 @@ def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
     """
     if not all(map(kinds.flat.__getitem__, calls.kinds)):
         return calls, False
-    reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
+    reads = kinds.reads
+    writes = kinds.writes
+    differs = kinds.differs
     named = {reads[kind] for kind in calls.kinds} | {differs[kind] for kind in calls.kinds} | {NONE}
     representatives: dict[tuple[int, int | None, int], int] = {}
     renamed: list[int] = []

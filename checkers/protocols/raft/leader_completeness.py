@@ -114,7 +114,8 @@ def _different(
         if link is None:
             break
         undisputed.append((index, digest))
-        index, (digest, note) = index - 1, link
+        index = index - 1
+        (digest, note) = link
         if cited[-1][0] is not note:
             cited.append((note, f"its log at index {index + 1} and below"))
     # No commit differs from the chain below these, so the node's next election need not go through it.

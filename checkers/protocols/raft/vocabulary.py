@@ -101,7 +101,8 @@ def _role(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, f
 
 
 def _elected(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, facts: Facts) -> None:
-    term, last = _number(fields, "term"), _number(fields, "last")
+    term = _number(fields, "term")
+    last = _number(fields, "last")
     digest = None if last == 0 else _digest(fields.get("digest"))
     facts.elections.append(Election(term, last, digest, note))
     facts.leaderships.append(Leadership(term, startup, note))
@@ -131,13 +132,16 @@ def _recovered(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, fa
 
 
 def _committed(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    index, _term = _number(fields, "index"), _number(fields, "term")
-    digest, in_term = _digest(fields.get("digest")), _number(fields, "in_term")
+    index = _number(fields, "index")
+    _term = _number(fields, "term")
+    digest = _digest(fields.get("digest"))
+    in_term = _number(fields, "in_term")
     facts.commits.append(Commit(index, digest, in_term, note))
 
 
 def _applied(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    first, digests = _number(fields, "first"), _list(fields, "digests")
+    first = _number(fields, "first")
+    digests = _list(fields, "digests")
     for digest in digests:
         _digest(digest)
     add = facts.states.add
@@ -146,7 +150,9 @@ def _applied(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, fact
 
 
 def _snapshot(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    index, term, digest = _number(fields, "index"), _number(fields, "term"), _digest(fields.get("digest"))
+    index = _number(fields, "index")
+    term = _number(fields, "term")
+    digest = _digest(fields.get("digest"))
     _compact(index, term, digest, note, facts)
 
 
@@ -189,7 +195,8 @@ def _cut(note: NodeNote, then: NodeNote, facts: Facts) -> None:
 
 def _hold(span: LogSpan, facts: Facts) -> None:
     """A log held these entries."""
-    note, add = span.note, facts.entries.add
+    note = span.note
+    add = facts.entries.add
     for index, (term, digest) in enumerate(span.entries, span.first):
         add((index, term), digest, note)
     facts.logs.setdefault(note.node, []).append(span)
@@ -203,7 +210,9 @@ def _compact(index: int, term: int, digest: Digest, note: NodeNote, facts: Facts
 
 
 def _span(note: NodeNote, fields: Mapping[str, Any]) -> LogSpan:
-    first, entries, before = _number(fields, "first"), _list(fields, "entries"), fields.get("previous")
+    first = _number(fields, "first")
+    entries = _list(fields, "entries")
+    before = fields.get("previous")
     if before is not None:
         _digest(before)
     for pair in entries:

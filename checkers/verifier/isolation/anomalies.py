@@ -365,17 +365,18 @@ def _contradictory(about: Sequence[TransactionRecord], lists: Lists) -> bool:
         before: dict[Hashable, tuple[Hashable, ...]] = {}
         pushed_so_far: dict[Hashable, tuple[Hashable, ...]] = {}
         everything = {(step.register, step.left) for step in each.steps if step.kind == "push"}
-        for step in each.steps if each.complete is not None else ():
-            mine = pushed_so_far.get(step.register, ())
-            if step.kind == "push":
-                pushed_so_far[step.register] = (*mine, step.left)
-                continue
-            found = elements_of(step)
-            others = found[: len(found) - len(mine)]
-            if (*others, *mine) != found or before.setdefault(step.register, others) != others:
-                return True
-            if any((step.register, element) in everything for element in others):
-                return True
+        if each.complete is not None:
+            for step in each.steps:
+                mine = pushed_so_far.get(step.register, ())
+                if step.kind == "push":
+                    pushed_so_far[step.register] = (*mine, step.left)
+                    continue
+                found = elements_of(step)
+                others = found[: len(found) - len(mine)]
+                if (*others, *mine) != found or before.setdefault(step.register, others) != others:
+                    return True
+                if any((step.register, element) in everything for element in others):
+                    return True
     return False
 
 

@@ -148,7 +148,8 @@ def _replay(
         )
     own: dict[Hashable, list[Hashable]] = {}
     for at, step in enumerate(record.steps):
-        held, mine = objects[step.register], own.get(step.register, [])
+        held = objects[step.register]
+        mine = own.get(step.register, [])
         if step.kind != "read":
             stated.add(record, at, place)
             own[step.register] = [*mine, step.left]
@@ -159,7 +160,8 @@ def _replay(
                     "snapshot."
                 )
         elif step.found != (found := held.at(snapshot, mine)):
-            read, finds = show(reveal(step.found)), show(reveal(found))
+            read = show(reveal(step.found))
+            finds = show(reveal(found))
             raise RejectedError(
                 f"Transaction {record.position} read {read}, but in the certificate's order it finds {finds}."
             )

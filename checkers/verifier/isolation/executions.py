@@ -132,7 +132,8 @@ def _keep_sessions(orders: Sequence[_Order], budget: Budget) -> bool:
         commits = 0
         for place, (operation, snapshot, writes) in enumerate(order):
             budget.spend()
-            begin, end = ("begin", operation.invoke), ("end", operation.invoke)
+            begin = ("begin", operation.invoke)
+            end = ("end", operation.invoke)
             after[end] += [begin, *(("end", each.invoke) for each, _, _ in order[max(0, place - 1) : place])]
             # A state of the key begins after the commit that makes it, and ends before the next.
             after[begin].append(("state begins", key, snapshot))
@@ -156,7 +157,8 @@ def _keep_sessions(orders: Sequence[_Order], budget: Budget) -> bool:
 
 def _groups(certificate: Mapping[str, Any], history: History, budget: Budget) -> list[_Group]:
     word(certificate, "model", (MODEL,))
-    level, keyed = word(certificate, "consistency", LEVELS), certificate.get("keyed")
+    level = word(certificate, "consistency", LEVELS)
+    keyed = certificate.get("keyed")
     if not isinstance(keyed, bool):
         raise RejectedError("The certificate's `keyed` must be true or false.")
     keys: dict[Hashable, list[Operation]] = defaultdict(list)
@@ -226,7 +228,8 @@ class _Group:
     """The operations on one key, and the rows as the transactions that were placed so far left them."""
 
     def __init__(self, operations: list[Operation], level: str, budget: Budget) -> None:
-        (self._sees, self._keeps), self._budget = LEVELS[level], budget
+        (self._sees, self._keeps) = LEVELS[level]
+        self._budget = budget
         self._actions = {each.invoke: _actions(each) for each in operations}
         self._versions: dict[str, list[tuple[int, Any]]] = {}
         for action in (
@@ -275,16 +278,18 @@ class _Group:
 
     def snapshots(self, operation: Operation) -> range:
         """Return the snapshots that a transaction may take now: none if it must wait for another."""
-        oldest, is_final = 0, operation.f == "final-read"
-        for other in self.transactions.values() if self._keeps or is_final else ():
-            self._budget.spend()
-            if other.invoke > operation.invoke:
-                break
-            is_bound = is_final or self._keeps == "real time" or other.process == operation.process
-            if is_bound and _precedes(other, operation):
-                if other.invoke not in self._placed:
-                    return range(0)
-                oldest = max(oldest, self._placed[other.invoke])
+        oldest = 0
+        is_final = operation.f == "final-read"
+        if self._keeps or is_final:
+            for other in self.transactions.values():
+                self._budget.spend()
+                if other.invoke > operation.invoke:
+                    break
+                is_bound = is_final or self._keeps == "real time" or other.process == operation.process
+                if is_bound and _precedes(other, operation):
+                    if other.invoke not in self._placed:
+                        return range(0)
+                    oldest = max(oldest, self._placed[other.invoke])
         has_choice = self._sees == "snapshot-isolation" and not is_final
         return range(oldest if has_choice else self._commits, self._commits + 1)
 
@@ -351,7 +356,8 @@ class _Group:
     ) -> Iterator[Sequence[str]]:
         """Yield the rows that an action writes, for each way in which it gets its result."""
         self._budget.spend()
-        kind, scope = action[0], self._scope(action)
+        kind = action[0]
+        scope = self._scope(action)
         predicate = True if kind in _OF_ONE_ROW else action[1]
 
         def values(row: str, *, as_item: bool) -> list[Any]:
@@ -389,7 +395,8 @@ class _Group:
     def _visible(
         self, operation: Operation, row: str, snapshot: int, own: _Writes, *, as_item: bool
     ) -> list[Any]:
-        is_weak, is_final = self._sees.startswith("read-"), operation.f == "final-read"
+        is_weak = self._sees.startswith("read-")
+        is_final = operation.f == "final-read"
         mine = [value for written, value in own if written == row]
         if mine and not is_weak:
             return mine[-1:]

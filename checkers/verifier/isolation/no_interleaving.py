@@ -20,9 +20,9 @@ from ..models.steps import Transition, identity
 from .records import REGISTER_MODELS, held_at_first
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 
-    from splitbrain.histories.history import History
+    from splitbrain.histories.history import History, Operation
 
     from ...budget import Budget
 
@@ -50,18 +50,22 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
         RejectedError: the certificate is malformed, leaves out too much, or its operations have an order.
         BudgetExceeded: there are too many interleavings.
     """
-    claim, named = read_claim(certificate), set(positions(certificate, "operations"))
+    claim = read_claim(certificate)
+    named = set(positions(certificate, "operations"))
     if claim.model not in REGISTER_MODELS or certificate.get("consistency") != "sequential":
         raise RejectedError(
             "A no-interleaving certificate can only refute the level sequential, for the models "
             f"{', '.join(REGISTER_MODELS)}."
         )
     sessions: dict[int, list[Transition]] = {}
-    optional, omitted = [], []
+    optional = []
+    omitted = []
     for operation in history:
         budget.charge(1)
         group = identity(operation.key) if claim.keyed else None
-        for each in () if claim.void(operation) else claim.steps(operation):
+        if claim.void(operation):
+            continue
+        for each in claim.steps(operation):
             step = each._replace(register=(group, each.register))
             if step.kind not in (*COMPARING, *WRITING):
                 raise RejectedError(
@@ -76,13 +80,7 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
                 optional.append(_Optional(step, list(sessions).index(operation.process), len(session)))
     # Without this check a certificate could drop a write, and then blame the read that saw it.
     kept = {*(step for session in sessions.values() for step in session), *(each.step for each in optional)}
-    for operation, step in omitted:
-        budget.charge(1)
-        if not _observes_only(step) and any(_can_observe(other, step) for other in kept):
-            raise RejectedError(
-                f"The certificate leaves out {describe(operation)}, although its effect may be observed by "
-                "an operation that it lists."
-            )
+    _reject_observable(omitted, kept, budget)
     initial = {step.register: held_at_first(claim, step.register) for step in kept}
     if _Interleavings(list(sessions.values()), optional, initial).has_legal_one(budget):
         raise RejectedError("The certificate's operations have a legal order, so they prove no violation.")
@@ -92,6 +90,18 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
         reason=f"The history is not sequentially consistent: {reason}. {claim}",
         checked=len(named),
     )
+
+
+def _reject_observable(
+    omitted: Sequence[tuple[Operation, Transition]], kept: Collection[Transition], budget: Budget
+) -> None:
+    for operation, step in omitted:
+        budget.charge(1)
+        if not _observes_only(step) and any(_can_observe(other, step) for other in kept):
+            raise RejectedError(
+                f"The certificate leaves out {describe(operation)}, although its effect may be observed by "
+                "an operation that it lists."
+            )
 
 
 def _is_legal(step: Transition, held: Hashable) -> bool:
@@ -113,12 +123,14 @@ class _Interleavings:
         optional: Sequence[_Optional],
         initial: Mapping[Hashable, Hashable],
     ) -> None:
-        self._sessions, self._optional = sessions, optional
+        self._sessions = sessions
+        self._optional = optional
         self._slot = {register: slot for slot, register in enumerate(initial)}
         self._first = _State((0,) * len(sessions), tuple(initial.values()), frozenset(range(len(optional))))
 
     def has_legal_one(self, budget: Budget) -> bool:
-        waiting, seen = [self._first], {self._first}
+        waiting = [self._first]
+        seen = {self._first}
         while waiting:
             budget.spend()
             state = waiting.pop()

@@ -186,7 +186,8 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
             f"The certificate names {len(positions)} transactions; at most {MAX_TRANSACTIONS} are tried."
         )
     writers, about = _committed([records[position] for position in positions], records, claim, level, budget)
-    part, stated = Part(about, level, budget), Stated(certificate)
+    part = Part(about, level, budget)
+    stated = Stated(certificate)
     reason = f"no order explains {plural(len(about), 'transaction')}"
     try:
         if claim.model == "list-append":
@@ -304,7 +305,8 @@ def _trace_lists(part: Part, writers: Writers, records: Iterable[TransactionReco
         for place, step in enumerate(record.steps if record.complete is not None else ()):
             if step.kind != "read" or step.register not in appenders:
                 continue
-            held, appender = elements_of(step), appenders[step.register]
+            held = elements_of(step)
+            appender = appenders[step.register]
             by = [appender.get(element) for element in held]
             missed = {appender[element] for element in appender.keys() - held}
             _order_appends(part, [writer for writer in by if writer is not None], missed)

@@ -49,7 +49,8 @@ class Stated:
 
     def add(self, record: TransactionRecord, place: int, writer: int) -> None:
         """Record the step with this index in a transaction."""
-        register, position = record.steps[place].register, record.position
+        register = record.steps[place].register
+        position = record.position
         if record.versions and (version := record.versions[place]) is not None:
             self.lines.setdefault((register,), []).append(Met(version, version, writer, position))
         if "sequential-keys" in self.assume or "linearizable-keys" in self.assume:
@@ -64,7 +65,8 @@ class Stated:
             RejectedError: a later step observed an older value.
         """
         for line in self.lines.values():
-            waiting, newest = sorted(line, key=lambda met: -met.ends), -inf
+            waiting = sorted(line, key=lambda met: -met.ends)
+            newest = -inf
             for met in sorted(line):
                 while waiting[-1].ends < met.begins:
                     newest = max(newest, waiting.pop().writer)

@@ -86,7 +86,9 @@ def _movement(request: ModelRequest) -> Hashable:
     value = request.value
     if not isinstance(value, dict) or set(value) != {"from", "to", "amount"}:
         raise malformed(request, "must name the accounts `from` and `to`, and an `amount`")
-    source, target, amount = value["from"], value["to"], value["amount"]
+    source = value["from"]
+    target = value["to"]
+    amount = value["amount"]
     named = all(type(account) in (int, str) for account in (source, target))
     if not named or not _is_amount(amount) or amount < 0 or (request.known and not request.applied):
         raise malformed(request, "must name two accounts and an amount")
@@ -165,7 +167,9 @@ def _balances(step: Transition, held: Any) -> Hashable:
     if held[0] != UNOPENED:
         return held if held == step.found else ILLEGAL
     found: Any = step.found
-    now, moved, least = dict(found[1]), dict(held[1]), dict(held[2])
+    now = dict(found[1])
+    moved = dict(held[1])
+    least = dict(held[2])
     if None in now.values():
         return ILLEGAL
     if step.left is True:

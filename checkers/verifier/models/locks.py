@@ -50,7 +50,8 @@ FREE, HELD = "free", "held"
 def _translate(request: ModelRequest) -> tuple[Transition, ...]:
     if request.known and not request.applied:
         raise malformed(request, "must have been applied")
-    acquires, doubt = request.f == "acquire", "" if request.known else "?"
+    acquires = request.f == "acquire"
+    doubt = "" if request.known else "?"
     if request.model == "reentrant-lock":
         return (Transition(("enter" if acquires else "leave") + doubt, left=request.process),)
     if request.model == "fenced-lock":

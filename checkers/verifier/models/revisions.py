@@ -74,7 +74,8 @@ def _action(name: str, asked: Mapping[str, Any]) -> tuple[Any, ...]:
     if name not in ACTIONS:
         raise ValueError(name)
     end = asked.get("range_end")
-    limit, revision = int(asked.get("limit", 0)), int(asked.get("revision", 0))
+    limit = int(asked.get("limit", 0))
+    revision = int(asked.get("revision", 0))
     return name, _text(asked["key"]), None if end is None else _text(end), limit, revision
 
 
@@ -121,12 +122,14 @@ _OMITTED = ["omitted"]
 def _serve(step: Transition, held: Any) -> Hashable:
     asked: Any = step.left
     reported: Any = step.found
-    revision, cells = held[0], {key: tuple(rest) for key, *rest in held[1]}
+    revision = held[0]
+    cells = {key: tuple(rest) for key, *rest in held[1]}
     succeeded = all(_holds(cells, *each) for each in asked.comparisons)
     actions = asked.success if succeeded else asked.failure
     if any(action[0] == "range" and action[4] > revision for action in actions):
         return held if reported is None else ILLEGAL  # etcd refuses the whole request
-    answers, changed = [], False
+    answers = []
+    changed = False
     for action in actions:
         changed |= action[0] == "put" or (action[0] != "range" and bool(_within(cells, action)))
         answers.append(_act(cells, action, revision, changed=changed))

@@ -47,10 +47,8 @@ def _translate(request: ModelRequest) -> tuple[Transition, ...]:
         return (
             (Transition("read", found=identity(found), register=VALUE), *of_version) if request.known else ()
         )
-    updated, (_, value) = (
-        Transition("updated", found=version, register=VERSION),
-        _pair(request, request.value),
-    )
+    updated = Transition("updated", found=version, register=VERSION)
+    (_, value) = _pair(request, request.value)
     if request.f == "write":
         return (Transition("write", left=identity(value), register=VALUE), updated)
     old, new = map(identity, _pair(request, value))

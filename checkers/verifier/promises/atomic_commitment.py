@@ -33,7 +33,9 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     outcomes: dict[str, dict[str, str]] = {}
     needless: dict[str, str] = {}
     for note in every:
-        txn, outcome, asked = note.fields["txn"], note.fields.get("outcome"), note.fields.get("of")
+        txn = note.fields["txn"]
+        outcome = note.fields.get("outcome")
+        asked = note.fields.get("of")
         if note.kind == "decided" and isinstance(outcome, str):
             outcomes.setdefault(txn, {}).setdefault(outcome, note.node)
             if outcome == "abort" and asked and asked == note.fields.get("yes"):

@@ -79,8 +79,9 @@ def _overlapping(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, s
 def _idle(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     ends = _noted(evidence, budget, "job-end")
     working = {note.node for note in ends if _job(note).startswith("drain-")}
-    for node in sorted({note.node for note in ends} - working) if _has_waited(evidence) else ():
-        yield node, f"{node} ended no job of the drain"
+    if _has_waited(evidence):
+        for node in sorted({note.node for note in ends} - working):
+            yield node, f"{node} ended no job of the drain"
 
 
 RULES = (

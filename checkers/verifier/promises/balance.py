@@ -74,11 +74,13 @@ def _choices(notes: Sequence[NodeNote], budget: Budget) -> Iterator[tuple[str, d
 
 def _is_beyond_chance(statistic: float, degrees: int) -> bool:
     """Return whether Q(degrees / 2, statistic / 2) is below the limit, by its continued fraction (Lentz)."""
-    a, x = degrees / 2, statistic / 2
+    a = degrees / 2
+    x = statistic / 2
     if not degrees or x <= a + 1:
         return False  # so small a value is nothing unusual, and the fraction would converge slowly
     b = x + 1 - a
-    c, d = math.inf, 1 / b
+    c = math.inf
+    d = 1 / b
     fraction = d
     for step in range(1, 1000):
         numerator = -step * (step - a)

@@ -42,7 +42,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
         writes = [each for each in own if each.f in WRITES and each.status != "fail"]
         if not last or any(each.f not in (*READS, *WRITES) for each in own):
             continue
-        name, values = show(own[0].key), {identity(each.result): each.result for each in last}
+        name = show(own[0].key)
+        values = {identity(each.result): each.result for each in last}
         if len(values) > 1:
             yield key, f"{name} ends as {' and as '.join(map(show, values.values()))}"
         elif _old(next(iter(values)), writes):

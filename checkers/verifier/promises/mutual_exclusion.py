@@ -28,7 +28,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     acts: dict[str, list[NodeNote]] = defaultdict(list)
     changes: dict[tuple[str, str], list[int]] = defaultdict(list)
     for note in evidence.every_note(budget):
-        lock, token = note.fields.get("lock"), note.fields.get("token")
+        lock = note.fields.get("lock")
+        token = note.fields.get("token")
         if note.again or not isinstance(lock, str) or type(token) is not int:
             continue
         if note.kind == "holds":

@@ -27,7 +27,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
     exposed: dict[tuple[str, int], int] = {}
     writes: dict[str, list[Operation]] = {}
     for each in evidence.operations:
-        lock, done = _lock(each), each.status == "ok" and each.applied
+        lock = _lock(each)
+        done = each.status == "ok" and each.applied
         holder = lock, each.process
         if each.f in ("acquire", "release"):
             exposed.pop(holder, None)

@@ -32,7 +32,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
             )
         budget.charge(len(owners) + len(groups))
         sizes = [len(owners) // len(groups) + (at < len(owners) % len(groups)) for at in range(len(groups))]
-        now, then = Counter(owners), Counter(before)
+        now = Counter(owners)
+        then = Counter(before)
         if sorted((now[group] for group in groups), reverse=True) != sizes:
             yield place_of(note), f"{note.node} distributed the shards unevenly"
             continue

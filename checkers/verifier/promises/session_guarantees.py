@@ -54,7 +54,8 @@ class Known:
             (source,) = sources
             self.before[source] |= known & self.of_key[key] & ~(1 << source)
             return known | self.causes[source] | 1 << source
-        seen, replaced = known & self.of_key[key], 0
+        seen = known & self.of_key[key]
+        replaced = 0
         for number in bits(seen):
             self.budget.charge(1)
             replaced |= self.causes[number]
@@ -88,9 +89,12 @@ def bits(numbers: int) -> Iterator[int]:
 
 def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
     """Yield each key on which a session guarantee is violated."""
-    writes, known, wrong = Known(budget), defaultdict[Any, int](int), set()
+    writes = Known(budget)
+    known = defaultdict[Any, int](int)
+    wrong = set()
     for _, operation, session in events(evidence.operations, budget):
-        key, name = identity(operation.key), show(operation.key)
+        key = identity(operation.key)
+        name = show(operation.key)
         if operation.f in CHANGES:
             value = None if operation.f == DELETE else operation.value
             known[session] = writes.write(key, value, known[session])
@@ -108,7 +112,8 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[Any, str]]:
 
 def events(operations: Sequence[Operation], budget: Budget) -> list[tuple[int, Operation, Any]]:
     """Return write invocations and read completions with their sessions. Skips keys with other functions."""
-    found, incarnations = [], defaultdict[int, int](int)
+    found = []
+    incarnations = defaultdict[int, int](int)
     odd = {identity(each.key) for each in operations if each.f not in (*READS, *CHANGES)}
     for operation in operations:
         budget.charge(1)

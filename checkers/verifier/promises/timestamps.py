@@ -66,7 +66,8 @@ def _back(of_one_node: list[Operation]) -> Iterator[tuple[int, str]]:
 
 
 def _is_off(each: Operation, epoch: int) -> bool:
-    time, error = each.result["time"][0], each.result["error"]
+    time = each.result["time"][0]
+    error = each.result["error"]
     return bool(time + error < epoch + (each.time or 0) or time - error > epoch + (each.end_time or 0))
 
 

@@ -115,11 +115,12 @@ def _left_over(claim: Claim, everything: Iterable[Operation], lasting: Iterable[
     left: Counter[Hashable] = Counter(first[1:] if _is_list(first) else ())
     put = set(left)
     for operation in everything:
-        for step in () if claim.void(operation) else claim.steps(operation):
-            if step.kind == "put":
-                left[step.left] += 1
-            elif step.kind.startswith("take-"):
-                left[step.found] -= 1
+        if not claim.void(operation):
+            for step in claim.steps(operation):
+                if step.kind == "put":
+                    left[step.left] += 1
+                elif step.kind.startswith("take-"):
+                    left[step.found] -= 1
     for operation in lasting:
         steps = () if claim.void(operation) else claim.steps(operation)
         put.update(step.left for step in steps if step.kind == "put")

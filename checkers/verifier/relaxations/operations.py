@@ -133,7 +133,8 @@ def check_dropped(
     ]
     kept = [(each.operation, step) for each in remaining for step in each.steps]
     check_adds_dropped([each for each in mutators if gathers(each[1])], kept, held)
-    kept_on, dropped_on = _by_register(kept), _by_register(each for each in mutators if not gathers(each[1]))
+    kept_on = _by_register(kept)
+    dropped_on = _by_register(each for each in mutators if not gathers(each[1]))
     for name, steps in dropped_on.items():
         register = _register(kept_on.get(name, ()), steps, held.get(name))
         for operation, step in steps:

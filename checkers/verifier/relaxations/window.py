@@ -99,7 +99,8 @@ def read_window(claim: Claim, certificate: Mapping[str, Any], known: Mapping[int
     Raises:
         RejectedError: one of them is malformed, or `past` is no completed operation of the key.
     """
-    past, future = certificate.get("past"), certificate.get("future")
+    past = certificate.get("past")
+    future = certificate.get("future")
     if future is not None and type(future) is not int:
         raise RejectedError(f"The certificate's `future` must be a position or null, not {show(future)}.")
     if past is None:

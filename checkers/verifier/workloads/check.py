@@ -81,7 +81,8 @@ def verify_workload_anomaly(certificate: Mapping[str, Any], history: History, bu
     Raises:
         RejectedError: it doesn't.
     """
-    anomaly, at = certificate.get("anomaly"), certificate.get("at")
+    anomaly = certificate.get("anomaly")
+    at = certificate.get("at")
     for name, operation in _found(certificate, history, budget):
         if operation is not None and name == anomaly and type(at) is int and operation.invoke == at:
             reason = (
@@ -92,11 +93,13 @@ def verify_workload_anomaly(certificate: Mapping[str, Any], history: History, bu
 
 
 def _found(certificate: Mapping[str, Any], history: History, budget: Budget) -> Iterator[rules.Found]:
-    model, keyed = word(certificate, "model", WORKLOADS), certificate.get("keyed")
+    model = word(certificate, "model", WORKLOADS)
+    keyed = certificate.get("keyed")
     if not isinstance(keyed, bool):
         raise RejectedError("The certificate's `keyed` must be true or false.")
     rule, functions = WORKLOADS[model]
-    keys, final = defaultdict(list), set(history.final)
+    keys = defaultdict(list)
+    final = set(history.final)
     for operation in history.as_written() if model in _JEPSEN_TESTS else history:
         budget.spend()
         if operation.f in functions:

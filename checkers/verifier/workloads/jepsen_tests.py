@@ -54,7 +54,8 @@ def sequential_writes(facts: Facts) -> Iterator[Found]:
 
 def dirty_reads(facts: Facts) -> Iterator[Found]:
     """No read returns a value of which every write failed."""
-    writes, tested = _writes(facts), False
+    writes = _writes(facts)
+    tested = False
     for read in facts.ok("read"):
         for value in _elements(facts, read) & writes.keys():
             tested = True
@@ -66,10 +67,12 @@ def dirty_reads(facts: Facts) -> Iterator[Found]:
 
 def comments(facts: Facts) -> Iterator[Found]:
     """A read has only what was written, and all that had been acknowledged when one of those writes began."""
-    writes, tested = _writes(facts), False
+    writes = _writes(facts)
+    tested = False
     acknowledged = [(end(each), identity(each.value)) for each in facts.ok("write")]
     for read in facts.ok("read"):
-        seen, newest = _elements(facts, read), -1
+        seen = _elements(facts, read)
+        newest = -1
         for value in seen:
             attempts = writes.get(value, [])
             yield from origin(read, attempts)
@@ -115,7 +118,8 @@ def monotonic_rows(facts: Facts) -> Iterator[Found]:
         number: int = shaped(operation, shaped(operation, row, dict).get("val"), int)
         return number
 
-    tested, added = False, {value(add, add.result) for add in facts.ok("add")}
+    tested = False
+    added = {value(add, add.result) for add in facts.ok("add")}
     rank = ranks(
         shaped(read, row, dict).get("sts")
         for read in facts.ok("read")
@@ -183,7 +187,8 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
 def monotonic_reads(facts: Facts) -> Iterator[Found]:
     """Counts and time stamps never fall for a client, and no later time stamp has a lower count."""
     last: dict[int, tuple[int, int]] = {}
-    stamped, counts = [], set()
+    stamped = []
+    counts = set()
     answered = [each for each in facts.ok("inc", "add", "read", "read-at") if each.result is not None]
     pairs = {each.index: each for each in answered if isinstance(each.result, list) and len(each.result) == 2}
     rank = ranks(shaped(each, each.result[0], str) for each in pairs.values())

@@ -89,7 +89,8 @@ def _committed_by(
         for entry in polled:
             writer = only.get((entry.log, entry.value))
             if writer is not None and deadlines[entry.by.index] < deadlines.get(writer.index, math.inf):
-                deadlines[writer.index], changed = deadlines[entry.by.index], True
+                deadlines[writer.index] = deadlines[entry.by.index]
+                changed = True
     return deadlines
 
 
@@ -119,7 +120,8 @@ def _add_records(operation: Operation, sent: list[KafkaRecord], polled: list[Kaf
 
 
 def _conflicts(placed: Sequence[KafkaRecord], writers: Mapping[Hashable, list[Operation]]) -> Iterator[Found]:
-    values, offsets = defaultdict(set), defaultdict(set)
+    values = defaultdict(set)
+    offsets = defaultdict(set)
     for each in placed:
         values[each.log, each.offset].add(each.value)
         offsets[each.log, each.value].add(each.offset)
@@ -137,7 +139,8 @@ def _steps(facts: Facts, polled: Sequence[KafkaRecord], placed: Sequence[KafkaRe
     known = defaultdict(list)
     for log, offset in sorted({(each.log, each.offset) for each in placed}):
         known[log].append(offset)
-    runs, others = defaultdict(list), defaultdict(list)
+    runs = defaultdict(list)
+    others = defaultdict(list)
     for each in polled:
         runs[each.by.process, each.log].append(each)
     for operation in facts.operations:
@@ -196,9 +199,11 @@ def _unpolled(
     for each in polled:
         furthest[each.log] = max(furthest[each.log], each.offset)
     reread = _reread(facts)
-    last_invoked, last_action = defaultdict[str, int](int), defaultdict[Any, int](int)
+    last_invoked = defaultdict[str, int](int)
+    last_action = defaultdict[Any, int](int)
     for send in (send for send in sent if (send.log, send.value) in found):
-        last_invoked[send.log], last_action[send.log, send.by.index] = send.by.invoke, send.action
+        last_invoked[send.log] = send.by.invoke
+        last_action[send.log, send.by.index] = send.action
     for send in (send for send in sent if (send.log, send.value) not in seen):
         deadline = committed[send.by.index]
         is_followed = last_action[send.log, send.by.index] > send.action or last_invoked[send.log] > deadline
@@ -227,7 +232,8 @@ def _send_order(sent: Sequence[KafkaRecord], committed: Mapping[int, float]) -> 
 
 def _cycles(facts: Facts, polled: Sequence[KafkaRecord], only: Mapping[Any, Operation]) -> Iterator[Found]:
     """Transactions can commit one by one, each before it ends and after all whose sends it polled."""
-    sources, readers = defaultdict(set), defaultdict(set)
+    sources = defaultdict(set)
+    readers = defaultdict(set)
     for entry in polled:
         if (writer := only.get((entry.log, entry.value))) is not None:
             sources[entry.by.index].add(writer.index)

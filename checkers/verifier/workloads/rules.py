@@ -128,7 +128,8 @@ def eventual_set(facts: Facts) -> Iterator[Found]:
 
 def _gaps(facts: Facts, since: Mapping[Hashable, float]) -> Iterator[Found]:
     """Judge the final reads. `since` has the position from which each element is owed."""
-    tested, finals = False, facts.final_reads()
+    tested = False
+    finals = facts.final_reads()
     tried = {
         each.process: each.invoke for each in facts.of("read", "final-read") if each.index in facts.final
     }

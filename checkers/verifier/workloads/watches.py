@@ -115,7 +115,8 @@ def _unwritten(
 
     A write that timed out explains one claim. The keys of deletes that explain none are added to `unseen`.
     """
-    in_doubt, others = defaultdict(list), []
+    in_doubt = defaultdict(list)
+    others = []
     for write in facts.of("put", "delete"):
         if write.status == "info":
             in_doubt[_asked(write)[1:3]].append(write)
@@ -198,10 +199,11 @@ def _streams(facts: Facts) -> Iterator[_Watch]:
 
 def _events(poll: Operation) -> Iterator[_Claim]:
     is_list = poll.status == "ok" and not isinstance(poll.result, dict)
-    for event in shaped(poll, poll.result, list) if is_list else ():
-        if len(shaped(poll, event, list)) != 3:
-            raise RejectedError(f"An event at position {poll.invoke} is not [revision, key, value].")
-        yield _Claim(shaped(poll, event[0], int), identity(event[1]), identity(event[2]), poll, event[1])
+    if is_list:
+        for event in shaped(poll, poll.result, list):
+            if len(shaped(poll, event, list)) != 3:
+                raise RejectedError(f"An event at position {poll.invoke} is not [revision, key, value].")
+            yield _Claim(shaped(poll, event[0], int), identity(event[1]), identity(event[2]), poll, event[1])
 
 
 def _stream(
@@ -215,7 +217,8 @@ def _stream(
     begins_now = asked == 0
     for poll in watch.polls:
         if poll.status == "info":
-            owed_from, begins_now = None, False  # the answer that was lost may have held any events
+            owed_from = None
+            begins_now = False  # the answer that was lost may have held any events
         for event in _events(poll):
             before = bisect_left(followed, event.revision, key=_revision)
             owed = (
@@ -234,7 +237,8 @@ def _stream(
             if begins_now and before and opened:
                 proofs.append((followed[before - 1].revision, opened))
             lowest = owed_from = event.revision
-            needed, begins_now = event.revision + 1, False
+            needed = event.revision + 1
+            begins_now = False
             seen.add(event[:2])
         oldest = poll.result.get("compacted") if isinstance(poll.result, dict) else None
         proofs += [] if oldest is None else [(shaped(poll, oldest, int) - 1, poll)]

@@ -63,7 +63,8 @@ UNKNOWN_OFFSET = 0x5B11_7B2A_1D0F_F5E7
 def build(name: str) -> bytes:
     """Compile `LIBRARY` or `VDSO`. Raises OSError if this machine can't."""
     with tempfile.TemporaryDirectory() as folder:
-        target, layout = Path(folder, name), Path(folder, "layout")
+        target = Path(folder, name)
+        layout = Path(folder, "layout")
         if name == LIBRARY:
             _compile(target, SHIM)
         elif platform.machine() == "x86_64":

@@ -123,7 +123,8 @@ class SkippedClock:
     """The controller's side of a watched `Clock`, by which it skips idle time (`sleepers.c`)."""
 
     def __init__(self, path: Path) -> None:
-        self._clock, self._evidence = _words_of(path), _words_of(_evidence_file(path))
+        self._clock = _words_of(path)
+        self._evidence = _words_of(_evidence_file(path))
 
     def set_skipping(self, *, is_on: bool) -> None:
         """Have waits look at the clock often, or seldom again."""
@@ -131,11 +132,13 @@ class SkippedClock:
 
     def skip_to(self, skipped: int, stamped_from: int) -> None:
         """Move the clocks, and the times of the files that the kernel stamps from then on."""
-        clock, used = self._clock, self._clock[MARKS_USED]
+        clock = self._clock
+        used = self._clock[MARKS_USED]
         is_new = not used or clock[MARKS + 2 * (used - 1)] != stamped_from
         last = MARKS + 2 * (used if is_new else used - 1)
         clock[SKIPPED] = skipped
-        clock[last], clock[last + 1] = stamped_from, skipped
+        clock[last] = stamped_from
+        clock[last + 1] = skipped
         clock[MARKS_USED] = used + is_new
 
     @property
@@ -152,7 +155,8 @@ class SkippedClock:
 
     def room(self, true_now: int) -> int:
         """Return how much time may be skipped before a wait has to end. None may while one is due."""
-        now, room = true_now + self._clock[SKIPPED], sys.maxsize
+        now = true_now + self._clock[SKIPPED]
+        room = sys.maxsize
         for _, due, slack, _, _ in self._slots(true_now):
             if due <= now:
                 return 0

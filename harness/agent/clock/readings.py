@@ -49,7 +49,8 @@ class ClockReadings:
         setting = self._open.get(ticket)
         if setting is None:
             return
-        incarnation, clock = setting.node.incarnation, setting.node.devices.clock
+        incarnation = setting.node.incarnation
+        clock = setting.node.devices.clock
         assert clock is not None
         if incarnation is None or incarnation.stopped or clock.was_read:
             self._as_set(ticket)
@@ -68,7 +69,9 @@ class ClockReadings:
             self._loop.after(READING_INTERVAL_SECONDS, lambda: self._again(ticket))
             return
         del self._open[ticket]
-        before, wall, after = time.monotonic_ns(), time.time_ns(), time.monotonic_ns()
+        before = time.monotonic_ns()
+        wall = time.time_ns()
+        after = time.monotonic_ns()
         rate, offset = measured(setting.first, reading, wall - before)
         # A process may lose its core in the middle of any reading, this one too.
         took = after - before + sum(each["after"] - each["before"] for each in (setting.first, reading))

@@ -58,7 +58,8 @@ class Tracer:
     """The process that traces one start of a server. `files` are the variables that name its clock files."""
 
     def __init__(self, files: Mapping[str, str]) -> None:
-        (requests, self._request), (self._answer, answers) = os.pipe(), os.pipe()
+        (requests, self._request) = os.pipe()
+        (self._answer, answers) = os.pipe()
         self._pid = os.fork()
         if not self._pid:
             _trace(requests, answers, files)
@@ -109,7 +110,8 @@ def _handle(pid: int, status: int, files: Mapping[str, str]) -> None:
 
 def _resume(how: int, pid: int, status: int) -> None:
     """Let a process go on as it would without a tracer: with its signal, or stopped until SIGCONT."""
-    event, number = status >> 16, os.WSTOPSIG(status)
+    event = status >> 16
+    number = os.WSTOPSIG(status)
     if event == EVENT_STOP and number != signal.SIGTRAP:
         _ptrace(LISTEN, pid)
     else:

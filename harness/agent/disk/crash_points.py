@@ -219,7 +219,8 @@ class CrashPoints:
 
     def died(self, now: float) -> None:
         """Record that the server has ended."""
-        self._seconds_served, self._serving_since = self._uptime(now), None
+        self._seconds_served = self._uptime(now)
+        self._serving_since = None
         self._last_call.clear()
         self._cut_writes.clear()
         self._unsynced_change.clear()
@@ -288,8 +289,10 @@ class CrashPoints:
         second half is no "write after write": a sweep would wait in vain for that point to come again. Two
         writes of the program that meet in the same way look alike from here, so they too are one point.
         """
-        path, span = call.source or call.path, call.span
-        previous, cut = self._last_call.pop(path, ""), self._cut_writes.pop(path, None)
+        path = call.source or call.path
+        span = call.span
+        previous = self._last_call.pop(path, "")
+        cut = self._cut_writes.pop(path, None)
         if cut and cut[0] == span.start:
             return cut[1]
         if 0 < len(span) < PAGE_BYTES and span.stop % PAGE_BYTES == 0:
@@ -298,7 +301,8 @@ class CrashPoints:
 
     def aim(self, trigger: DiskTrigger, now: float) -> None:
         """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""
-        random, within = self._random, min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
+        random = self._random
+        within = min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
         recovery = trigger.where.get("recovery", False)
         if not recovery and self._serving_since is not None:
             self._serving_since = min(self._serving_since, now)

@@ -70,7 +70,8 @@ class FaultyDisk:
     def __init__(self, folder: Path, loop: Loop, emit: Callable[[dict[str, Any]], None], seed: str) -> None:
         os.chdir(folder)  # after the mount, only relative paths reach the real folder
         os.umask(0)  # the kernel has applied the caller's
-        self._loop, self._emit = loop, emit
+        self._loop = loop
+        self._emit = emit
         self._files = FileSystem()
         self._channel = fuse.Channel(folder)
         self.detector = SyncDetector(folder)
@@ -99,7 +100,9 @@ class FaultyDisk:
         self, *, lose_syncs: bool = False, delay: float = 0.0, full: bool = False
     ) -> dict[str, Any]:
         """Ignore syncs, delay them, or be full from now on. `hits` counts the calls delayed or refused."""
-        self._lose_syncs, self._delay, self._files.full = lose_syncs, delay, full
+        self._lose_syncs = lose_syncs
+        self._delay = delay
+        self._files.full = full
         return {"lose_syncs": lose_syncs, "delay": delay, "full": full, "hits": self._hits}
 
     def fail_call(self, error: str) -> dict[str, Any]:
@@ -256,7 +259,8 @@ class FaultyDisk:
             if syncs:
                 self._files.inodes[request.node].contents.fail_sync()
             answer: Callable[[], None] = partial(self._channel.refuse, request, getattr(errno, self._error))
-            self._error, self._failed = "", f"{call.kind} {call.path}"
+            self._error = ""
+            self._failed = f"{call.kind} {call.path}"
         elif self._files.full and needs_room(request, self._files.inodes):
             self._hits += 1
             answer = partial(self._channel.refuse, request, errno.ENOSPC)

@@ -86,9 +86,12 @@ class FileSystem:
                     return not pattern.startswith("!")
             return False
 
-        random, cuts, damaged = Random(seed), [], []
+        random = Random(seed)
+        cuts = []
+        damaged = []
         for inode in sorted(self.dirty | self._names.removed, key=lambda inode: inode.node):
-            path, size = self.inodes.path(inode), inode.contents.size
+            path = self.inodes.path(inode)
+            size = inode.contents.size
             if is_spared(path):
                 inode.contents.sync()
             elif ext4:
@@ -102,7 +105,8 @@ class FileSystem:
             "kept": sum(c.kept for c in cuts),
         }
         if names:
-            undone, now = self._names.cut_power(Random(f"{seed}/names"), is_spared), time.monotonic()
+            undone = self._names.cut_power(Random(f"{seed}/names"), is_spared)
+            now = time.monotonic()
             evidence["names_lost"] = [change.text for change in undone]
             damaged += [
                 {"file": change.paths[-1], "undone": change.text, "age": round(now - change.time, 3)}
@@ -165,7 +169,8 @@ class FileSystem:
         if valid & fuse.SET_MODE:
             Path(inode.link).chmod(stat.S_IMODE(mode))
         if valid & (fuse.SET_ATIME | fuse.SET_MTIME):
-            found, now = inode.stat(), time.time_ns()
+            found = inode.stat()
+            now = time.time_ns()
             accessed = now if valid & fuse.SET_ATIME_NOW else atime * 10**9 + atime_ns
             modified = now if valid & fuse.SET_MTIME_NOW else mtime * 10**9 + mtime_ns
             accessed = accessed if valid & fuse.SET_ATIME else found.st_atime_ns
@@ -248,14 +253,16 @@ class FileSystem:
         return self._created(request, name)
 
     def link(self, request: FuseRequest, node: int, name: str) -> bytes:
-        inode, path = self.inodes[node], self._path(request, name)
+        inode = self.inodes[node]
+        path = self._path(request, name)
         volatile_names.link(inode, path)
         inode.add_name(self.inodes[request.node], name)
         self._names.created(path, self.inodes[request.node], inode)
         return self.entry(inode)
 
     def unlink(self, request: FuseRequest, name: str) -> bytes:
-        folder, path = self.inodes[request.node], self._path(request, name)
+        folder = self.inodes[request.node]
+        path = self._path(request, name)
         inode = self.inodes.find(folder, name)
         (os.rmdir if request.operation == "rmdir" else os.unlink)(path)
         inode.remove_name(folder, name)
@@ -270,7 +277,8 @@ class FileSystem:
     def rename2(self, request: FuseRequest, node: int, flags: int, old: str, new: str) -> bytes:
         source, target = self.inodes[request.node], self.inodes[node]
         paths = self.inodes.path(source, old), self.inodes.path(target, new)
-        moved, replaced = self.inodes.find(source, old), None
+        moved = self.inodes.find(source, old)
+        replaced = None
         with suppress(FileNotFoundError):
             replaced = self.inodes.find(target, new)
         volatile_names.rename(*paths, flags)

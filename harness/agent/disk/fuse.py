@@ -39,7 +39,8 @@ SET_ATIME_NOW, SET_MTIME_NOW = 1 << 7, 1 << 8
 
 MS_NOSUID, MS_NODEV, MNT_DETACH = 2, 4, 2
 
-_REQUEST, _REPLY = Struct("=IIQQIII4x"), Struct("=IiQ")
+_REQUEST = Struct("=IIQQIII4x")
+_REPLY = Struct("=IiQ")
 _ATTRIBUTES = Struct("=3Q3q9I4x")
 _DIRECTORY_ENTRY = Struct("=QQII")
 

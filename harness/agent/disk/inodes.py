@@ -83,7 +83,8 @@ class Inode:
 
     def hold_open(self) -> None:
         """Keep it open until it is next found by a name."""
-        self._descriptor, self._names = self.descriptor, []
+        self._descriptor = self.descriptor
+        self._names = []
         self._recent.discard(self)
 
     def exists(self) -> bool:

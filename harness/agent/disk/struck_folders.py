@@ -25,7 +25,8 @@ class StruckFolders:
 
     def __init__(self, data: Path, node_folder: Path) -> None:
         self.archives: deque[Path] = deque()
-        self._data, self._target = data, node_folder / STRUCK
+        self._data = data
+        self._target = node_folder / STRUCK
         self._gave_up = False
 
     def save(self, pid: int) -> bool:

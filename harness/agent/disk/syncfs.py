@@ -38,7 +38,8 @@ class SyncDetector:
     def arm(self) -> bool:
         """Have the page made dirty, unless it is; return whether it is already."""
         if not self.armed and not self._arming:
-            self._arming, self._written = True, False
+            self._arming = True
+            self._written = False
             os.write(self._orders, b".")
         return self.armed
 
@@ -47,11 +48,13 @@ class SyncDetector:
         if not os.read(self.descriptor, 1):
             raise OSError("the process that detects syncfs has ended")
         # A sync between the helper's write and its answer has cleaned the page again.
-        self.armed, self._arming = not self._written, False
+        self.armed = not self._written
+        self._arming = False
 
     def page_written(self) -> None:
         """Record that the page is clean."""
-        self.armed, self._written = False, True
+        self.armed = False
+        self._written = True
 
 
 def _keep_page_dirty(path: Path, orders: int, answers: int) -> NoReturn:

@@ -145,7 +145,9 @@ class VolatileFile:
         """Make all changes durable."""
         self._log.clear()
         self._times.clear()
-        self._log_bytes, self._flushed, self.truncated = 0, 0, False
+        self._log_bytes = 0
+        self._flushed = 0
+        self.truncated = False
 
     def replaces_another(self) -> None:
         """Record that the file was renamed over another one."""
@@ -154,7 +156,8 @@ class VolatileFile:
     def closed(self) -> None:
         """Record that a program closed the file."""
         if self._emptied:
-            self._flushed, self._emptied = len(self._log), False
+            self._flushed = len(self._log)
+            self._emptied = False
 
     def _on_ext4(self) -> int:
         """Return how many changes of the log ext4 would have written by now."""
@@ -168,7 +171,8 @@ class VolatileFile:
 
     def sync_range(self, start: int, end: int) -> None:
         """Make the pages of a range durable, and the size up to them. Earlier appends may become holes."""
-        start, end = start - start % PAGE_BYTES, min(end + -end % PAGE_BYTES, self.size)
+        start = start - start % PAGE_BYTES
+        end = min(end + -end % PAGE_BYTES, self.size)
         writes = [change for change in self._log if isinstance(change, Write)]
         left = [write for write in writes if write.offset < start or write.offset + write.length > end]
         if not left or len(writes) < len(self._log):  # the journal keeps changes of size in order
@@ -179,7 +183,8 @@ class VolatileFile:
             # Undoing it now puts back what is durable: the present contents, within the range.
             old_size = max(write.old_size, end)
             replaced = bytearray(write.replaced.ljust(min(write.length, old_size - write.offset), b"\0"))
-            low, high = max(start, write.offset), min(end, write.offset + write.length)
+            low = max(start, write.offset)
+            high = min(end, write.offset + write.length)
             if low < high:
                 replaced[low - write.offset : high - write.offset] = os.pread(
                     self._descriptor(), high - low, low

@@ -145,7 +145,8 @@ class RealLinks(Links):
         return evidence
 
     def _apply(self) -> None:
-        rules, shapes = [], []
+        rules = []
+        shapes = []
         for (source, destination), policies in self._policies.items():
             policy = combine(policies.values())
             (host, _, _), (peer, _, port) = self._addresses[source], self._addresses[destination]

@@ -268,7 +268,8 @@ class LinkState:
                 self._enqueue(sink, line, now)
 
     def _strike(self, line: bytes, now: int) -> Striker | None:
-        link, is_reply = (self.source, self.destination), b'"in_reply_to"' in line
+        link = (self.source, self.destination)
+        is_reply = b'"in_reply_to"' in line
         # Between nodes no connection belongs to a message, so there is nothing to reset but for a reply.
         return self.strikers.strike(link, now, is_reply=is_reply) if is_reply or CLIENTS in link else None
 

@@ -168,7 +168,8 @@ class ServerLinks(Links):
 
     def _queued(self, packet: Packet) -> None:
         assert self._queue is not None
-        peer, now = self._peers.get(packet.peer, CLIENTS), self._loop.clock()
+        peer = self._peers.get(packet.peer, CLIENTS)
+        now = self._loop.clock()
         passes = self._strikes is None or self._strikes.passes(packet, peer, now)
         link = None if packet.leaving else self._delayed.get(peer)
         if passes and link is not None and (link.waiting or link.policy.waits):
@@ -208,10 +209,11 @@ class ServerLinks(Links):
         if not policy.impairs or (match.leaving and CLIENTS not in link):
             return
         drops = [match._replace(loss=1.0 if policy.cut else policy.loss)] if policy.cut or policy.loss else []
-        for node in () if CLIENTS in link else self._neighbours:
-            probes = match._replace(protocol="udp", port=self._addresses[node][2], counter="")
-            yield from (probes._replace(loss=drop.loss) for drop in drops)
-            yield probes._replace(action="accept")
+        if CLIENTS not in link:
+            for node in self._neighbours:
+                probes = match._replace(protocol="udp", port=self._addresses[node][2], counter="")
+                yield from (probes._replace(loss=drop.loss) for drop in drops)
+                yield probes._replace(action="accept")
         if policy.cut and not self._policy(link[::-1]).cut:
             yield from (match._replace(action="accept", header_words=words) for words in TCP_HEADER_WORDS)
         for fault, links in self._faults.items():

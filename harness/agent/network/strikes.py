@@ -53,9 +53,11 @@ class Striker:
         self.at_end: list[Callable[[], object]] = []
         self.struck: deque[dict[str, Any]] = deque(maxlen=MOST_RECORDED)
         self.count = 0
-        self._link, self._rule = link, rule
+        self._link = link
+        self._rule = rule
         self._random = Random(f"{rule.seed}:{link}")
-        self._paused_until, self._to_skip = 0, rule.skip
+        self._paused_until = 0
+        self._to_skip = rule.skip
 
     def strikes(self, now: int, *, is_reply: bool, port: int | None, request_bytes: int | None) -> bool:
         """Decide on one message, and record it if it is struck."""

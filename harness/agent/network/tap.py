@@ -42,7 +42,8 @@ class _Direction:
 
     def next_write(self) -> tuple[list[Segment], bytes]:
         """Take the waiting segments of one write of the sender, which ends with PSH, and their new data."""
-        segments, data = [], bytearray()
+        segments = []
+        data = bytearray()
         while self.waiting:
             segment, new_data = self.waiting.popleft()
             segments.append(segment)
@@ -68,7 +69,10 @@ class Tap:
     def __init__(
         self, node: str, queue: PacketQueue, raw: RawSocket, tell: Callable[[dict[str, Any]], None]
     ) -> None:
-        self._node, self._queue, self._raw, self._tell = node, queue, raw, tell
+        self._node = node
+        self._queue = queue
+        self._raw = raw
+        self._tell = tell
         self._numbers = count(1)
         self._by_address: dict[Connection, _Tapped] = {}
         self._by_number: dict[int, _Tapped] = {}
@@ -93,7 +97,8 @@ class Tap:
             self._admit(segment, tapped.directions[packet.leaving])
 
     def _handshake(self, segment: Segment, peer: str) -> None:
-        address, leaving = segment.connection, segment.packet.leaving
+        address = segment.connection
+        leaving = segment.packet.leaving
         if not leaving and not segment.flags & ACK:
             tapped = _Tapped(next(self._numbers), address, peer)
             self._by_address[address] = self._by_number[tapped.number] = tapped

@@ -54,7 +54,9 @@ class TcpStrikes:
         segment = segment_in(packet)
         if segment is None:
             return True
-        connection, flags, acknowledged = segment.connection, segment.flags, segment.acknowledged
+        connection = segment.connection
+        flags = segment.flags
+        acknowledged = segment.acknowledged
         _, _, port = connection
         if packet.leaving and flags & SYN and flags & ACK:
             self._listening.add(port)

@@ -168,7 +168,8 @@ def netem_options(shape: Shape) -> str:
     options = []
     if shape.delay or shape.jitter:
         # Our jitter comes on top of the delay; netem's goes both ways.
-        middle, half = shape.delay + shape.jitter / 2, shape.jitter / 2
+        middle = shape.delay + shape.jitter / 2
+        half = shape.jitter / 2
         options.append(f"delay {middle * 1e6:.0f}us" + (f" {half * 1e6:.0f}us" if half else ""))
     if shape.duplicate:
         options.append(f"duplicate {100 * shape.duplicate:.4f}%")

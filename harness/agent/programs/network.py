@@ -82,7 +82,8 @@ class Network(Links):
 
     def span(self, relay: Relay, names: Sequence[str]) -> None:
         """Reach the nodes of other hosts through a relay, which passes to `relayed` what they send."""
-        self._relay, self._elsewhere = relay, set(names).difference(self.nodes)
+        self._relay = relay
+        self._elsewhere = set(names).difference(self.nodes)
         self._services_at = names[0] if names[0] in self._elsewhere else ""
 
     def relayed(self, kind: str, name: str, line: bytes) -> None:
@@ -134,9 +135,11 @@ class Network(Links):
                 self.relayed(kind, node, line)
 
     def _arrive(self, sender: str, message: Message) -> None:
-        dest, service = message.dest, self._services.get(message.dest)
+        dest = message.dest
+        service = self._services.get(message.dest)
         if service is None:
-            line, kind = message.line(next(self.ids)), "answer" if sender in self._services else "node"
+            line = message.line(next(self.ids))
+            kind = "answer" if sender in self._services else "node"
             receive = self.nodes[dest].receive if dest in self.nodes else partial(self._pass_on, kind, dest)
             if sender == dest or sender in self._services:
                 receive(line)

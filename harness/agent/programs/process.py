@@ -106,7 +106,8 @@ class ProgramProcess(NodeProcess):
     ) -> None:
         super().__init__(site, launch, devices, {})
         self._command = tuple(launch["start"])
-        self._network, self._clients = network, clients
+        self._network = network
+        self._clients = clients
         self._address = (
             (LOOPBACK, 0) if site.addresses is None else (EVERYWHERE, site.addresses[self.name][1])
         )
@@ -148,8 +149,10 @@ class ProgramProcess(NodeProcess):
         self._pipe = _Pipe(selector, *ends, on_message, lambda: None)
         self._pipe.take = self._take
         incarnation = self.incarnation = Incarnation(process.pid, self._pipe, log_start)
-        self.last_pid, self._report = process.pid, on_message
-        self.complaint, self._triggered = "", False
+        self.last_pid = process.pid
+        self._report = on_message
+        self.complaint = ""
+        self._triggered = False
         self._triggers = Triggers()
         for trigger in self.armed.values():
             self._triggers.arm(**trigger)

@@ -37,7 +37,9 @@ class Relay:
         secret: str,
         take: Callable[[str, str, bytes], None],
     ) -> None:
-        self._loop, self._take, self._hello = loop, take, f"{secret}\n".encode()
+        self._loop = loop
+        self._take = take
+        self._hello = f"{secret}\n".encode()
         # An agent listens on the peer port of its first node.
         ports: dict[str, int] = {}
         self._agents = {
@@ -84,7 +86,8 @@ class Relay:
             stream.write(self._hello)
 
     def _accept(self, listener: socket.socket, _mask: int) -> None:
-        unread, is_trusted = bytearray(), False
+        unread = bytearray()
+        is_trusted = False
 
         def received(data: bytes) -> None:
             nonlocal is_trusted

@@ -77,7 +77,9 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _in_image(server: Mapping[str, Any]) -> dict[str, Any]:
-    image, name, asked = server["build"]["image"], server["start"][0], server["version_command"]
+    image = server["build"]["image"]
+    name = server["start"][0]
+    asked = server["version_command"]
     sandbox = Sandbox(server["build"]["root"], server["build"]["config"])
     container = server.get("container")
     # A service of a compose file gets no defaults of ours. runc finds its HOME, and its program.

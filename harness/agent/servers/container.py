@@ -63,7 +63,8 @@ class Container:
     """
 
     def __init__(self, config: Mapping[str, Any]) -> None:
-        self._config, self._spec = config, config["container"]
+        self._config = config
+        self._spec = config["container"]
         self._image = Sandbox(config["build"]["root"], config["build"]["config"])
         self._place = Path(config["folder"]).parent
         self._bundle = self._place / "bundle"
@@ -160,7 +161,8 @@ class Container:
 
         parent = Path(self._config["folder"])
         if mount.get("holder"):
-            parent, deadline = Path(mount["holder"], "shared"), time.monotonic() + SHARED_PLACE_SECONDS
+            parent = Path(mount["holder"], "shared")
+            deadline = time.monotonic() + SHARED_PLACE_SECONDS
             while not parent.parent.exists() and time.monotonic() < deadline:
                 time.sleep(0.02)
             parent.mkdir(exist_ok=True)
@@ -190,7 +192,8 @@ class Container:
 
     def _own_mounts(self) -> Iterator[dict[str, Any]]:
         """Yield the mounts that every container has."""
-        config, spec = self._config, self._spec
+        config = self._config
+        spec = self._spec
         yield _kernel_mount("/proc", "proc")
         yield _kernel_mount("/dev", "tmpfs", "nosuid", "mode=755", "size=65536k")
         yield _kernel_mount("/dev/pts", "devpts", "nosuid", "noexec", "newinstance", "ptmxmode=0666")

@@ -79,7 +79,10 @@ class Events:
         heard: Callable[[str, Mapping[str, Any]], None],
         clock: Clock | None = None,
     ) -> None:
-        self._path, self._notes, self._loop, self._heard = path, directory / NOTES, loop, heard
+        self._path = path
+        self._notes = directory / NOTES
+        self._loop = loop
+        self._heard = heard
         self._sdk_path = path.with_name(SDK_FILE)
         self._files: list[_File] = []
         self._own: _File | None = None
@@ -113,7 +116,8 @@ class Events:
         with suppress(OSError):
             self._open(self._sdk_path, now)
             self._sdk_path.unlink()
-        self._looked, has_more = now, False
+        self._looked = now
+        has_more = False
         for file in tuple(self._files):
             is_finished = file is not self._own and now > file.opened + LINGER_NS and _has_no_writer(file)
             if self._read(file):
@@ -134,9 +138,11 @@ class Events:
         return self._files[-1]
 
     def _read(self, file: _File) -> bool:
-        now, size = self._now(), os.fstat(file.descriptor).st_size
+        now = self._now()
+        size = os.fstat(file.descriptor).st_size
         if size < file.offset:
-            file.offset, file.partial = 0, b""
+            file.offset = 0
+            file.partial = b""
             self._record(file, [_bad("the file was truncated, so some may be missing", b"", may_hide=True)])
         if size > file.offset:
             data = os.pread(file.descriptor, READ_BYTES, file.offset)
@@ -168,7 +174,8 @@ class Events:
     def _record(self, file: _File, events: list[tuple[str, dict[str, Any]]]) -> None:
         if not events:
             return
-        self._interval, now = POLL_SECONDS, self._now()
+        self._interval = POLL_SECONDS
+        now = self._now()
         self._notes.parent.mkdir(parents=True, exist_ok=True)
         with self._notes.open("a", encoding="utf-8") as notes:
             for kind, fields in events:
@@ -234,7 +241,8 @@ def _plain(value: Any, depth: int) -> Any:
 
 def _assertion(said: Mapping[str, Any]) -> dict[str, Any]:
     """Return our fields for an assertion of an SDK. One that was not `hit` is only declared."""
-    must_hit, kind = said.get("must_hit", True), said.get("assert_type")
+    must_hit = said.get("must_hit", True)
+    kind = said.get("assert_type")
     if kind == "reachability":
         kind = "reachable" if must_hit else "unreachable"
     elif kind == "always" and not must_hit:

@@ -76,12 +76,13 @@ class Executed:
                 if self._counts(file) and (word.endswith(CODE_SUFFIXES) or os.access(file, os.X_OK)):
                     yield os.path.realpath(file), file
         yield str((process / "exe").readlink()).removesuffix(" (deleted)"), process / "exe"
-        for line in (process / "maps").read_bytes().splitlines() if self._user_folders else ():
-            _, rights, *_, path = os.fsdecode(line).split(maxsplit=5)
-            if "x" in rights and (
-                path.startswith(self._user_folders) or library_name(path) in self._libraries
-            ):
-                yield path, Path(path)
+        if self._user_folders:
+            for line in (process / "maps").read_bytes().splitlines():
+                _, rights, *_, path = os.fsdecode(line).split(maxsplit=5)
+                if "x" in rights and (
+                    path.startswith(self._user_folders) or library_name(path) in self._libraries
+                ):
+                    yield path, Path(path)
 
     def _counts(self, file: Path) -> bool:
         """Decide by the path alone: a call on the node's faulty disk may hang."""

@@ -142,7 +142,8 @@ class Launcher:
 
     def _execute(self, command: list[str], timeout: float, ended: Callable[[dict[str, Any]], None]) -> None:
         """Run a command in the running container, or else as the server would be run."""
-        config, output = self._config, tempfile.TemporaryFile()  # noqa: SIM115  closed when the command ends
+        config = self._config
+        output = tempfile.TemporaryFile()  # noqa: SIM115  closed when the command ends
 
         def report(code: int | None, status: str) -> None:
             with output:
@@ -189,7 +190,8 @@ class Launcher:
         self._pipe.write({"executed": outcome | more})
 
     def _next(self) -> None:
-        command, config = self._commands.pop(0), self._config
+        command = self._commands.pop(0)
+        config = self._config
         is_server = not self._commands
         if is_server and self._prepared is not None:
             self._prepared.keep()

@@ -28,7 +28,8 @@ class PreparedFolder:
     """The kept copy of what a node's `prepare` makes. `config` is the launcher's."""
 
     def __init__(self, config: Mapping[str, Any]) -> None:
-        self._folder, self._home = Path(config["folder"]), Path(config["home"])
+        self._folder = Path(config["folder"])
+        self._home = Path(config["home"])
         self._in_home = sorted(self._home.rglob("*"))
         self._copy: Path | None = None
         is_alone = not (config["after"] or config["sandbox"] or "container" in config)

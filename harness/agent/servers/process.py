@@ -55,7 +55,8 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
     """Return the links and the one server of a site. Raises OSError if it or its faults can't be had."""
     assert site.addresses is not None
     ((name, launch),) = site.launches.items()
-    links, folder = ServerLinks(site.addresses, name, site.folder, site.loop), Path(launch["folder"])
+    links = ServerLinks(site.addresses, name, site.folder, site.loop)
+    folder = Path(launch["folder"])
     try:
         builds = configure_builds(launch, site.folder)
         for build in builds:  # now, or an upgrade to a program for another machine would count as a crash
@@ -167,7 +168,8 @@ class ServerProcess(NodeProcess):
             "clock": self.devices.clock_environment,
         }
         self.running = shlex.join(self._config["command"])
-        self._is_stopping, self._server_pid = False, None
+        self._is_stopping = False
+        self._server_pid = None
         return super().start(selector, heard)
 
     def _main_of_fork(self) -> Callable[[], int]:
@@ -207,7 +209,8 @@ class ServerProcess(NodeProcess):
         """Tell the controller what an incarnation executes. Uploaded files have their original paths."""
         if incarnation is None or incarnation is not self.incarnation:
             return
-        program, bundle = self._config["program"], self._site.bundle
+        program = self._config["program"]
+        bundle = self._site.bundle
         report = {
             "node": self.name,
             "path": program["path"].removeprefix(bundle),
@@ -281,7 +284,9 @@ class ServerProcess(NodeProcess):
                 [] if "nodes_folder" in self._config else list(self._struck.archives)[-STRUCK_FOLDERS_SENT:]
             )
             return {f"{STRUCK}/{archive.name}": archive for archive in last}
-        place, room, kept = Path(self.launch["folder"]).parent, MAX_KEPT_BYTES, {}
+        place = Path(self.launch["folder"]).parent
+        room = MAX_KEPT_BYTES
+        kept = {}
         files = [path for name in ("folder", "home") for path in files_under(Path(self._config[name]))]
         for size, path in sorted((path.stat().st_size, path) for path in files):
             if (room := room - size) >= 0:
@@ -293,7 +298,8 @@ class ServerProcess(NodeProcess):
 
         An empty command only tells whether the container runs.
         """
-        incarnation, number = self.incarnation, next(self._numbers)
+        incarnation = self.incarnation
+        number = next(self._numbers)
         if incarnation is None or incarnation.ready is None or incarnation.stopped:
             ran({"code": None, "status": f"{self.name} was not running", "output": ""})
             return
@@ -332,9 +338,11 @@ class ServerProcess(NodeProcess):
         Processes that the begin command leaves running live until the fault ends. The end command is also
         saved to a file, so that it is run if the controller or the agent dies.
         """
-        commands, occurrence = self._config["faults"][order["name"]], order["fault"]
+        commands = self._config["faults"][order["name"]]
+        occurrence = order["fault"]
         undo = self._site.folder / f"{UNDO}{hashlib.sha256(occurrence.encode()).hexdigest()[:16]}"
-        command, launchers = commands.get(order["step"]), self._faults.setdefault(occurrence, [])
+        command = commands.get(order["step"])
+        launchers = self._faults.setdefault(occurrence, [])
 
         def ran(outcome: dict[str, Any]) -> None:
             if order["step"] == "end":
@@ -357,7 +365,8 @@ class ServerProcess(NodeProcess):
 
     def _run_beside(self, command: Sequence[str], ran: Callable[[dict[str, Any]], None]) -> JsonPipe:
         """Run a command as the server would be run. Closing the returned pipe kills what is left of it."""
-        (its_input, write), (read, its_output) = os.pipe(), os.pipe()
+        (its_input, write) = os.pipe()
+        (read, its_output) = os.pipe()
         process = subprocess.Popen(self._command, stdin=its_input, stdout=its_output, process_group=0)  # noqa: S603  our own archive
         process.returncode = 0  # the supervisor reaps it, so Popen must not
         os.close(its_input)
@@ -381,7 +390,8 @@ class ServerProcess(NodeProcess):
             done({})
             return
         if not self._is_stopping:  # what it logged while it worked says nothing about how it stops
-            self._is_stopping, incarnation.log_start = True, self.log.stat().st_size
+            self._is_stopping = True
+            incarnation.log_start = self.log.stat().st_size
         self.tell({"terminate": True})
         if not wait:
             done({"signal": self.launch["stop_signal"]})

@@ -51,13 +51,16 @@ class Sandbox:
 
     def on_host(self, path: str) -> Path:
         """Return the file of a path in the image, whose links are relative to the image's root."""
-        parts, found, links = path.split("/"), self._root, 0
+        parts = path.split("/")
+        found = self._root
+        links = 0
         while parts and links < MAX_LINKS:
             part = parts.pop(0)
             if part == "..":
                 found = found if found == self._root else found.parent
             elif (found / part).is_symlink():
-                target, links = str((found / part).readlink()), links + 1
+                target = str((found / part).readlink())
+                links = links + 1
                 found = self._root if target.startswith("/") else found
                 parts[:0] = target.split("/")
             else:

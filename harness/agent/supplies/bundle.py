@@ -50,7 +50,9 @@ class HostBundle:
     """The bundle of the run in the folder `run`. `show_life` is called often while files are copied."""
 
     def __init__(self, run: Path, show_life: Callable[[], None], *, for_another_user: bool) -> None:
-        self._cache, self._incoming, self._show_life = run.parent / CACHE, run / "incoming", show_life
+        self._cache = run.parent / CACHE
+        self._incoming = run / "incoming"
+        self._show_life = show_life
         self._wanted: dict[str, list[BundledFile]] = defaultdict(list)
         self._files: list[BundledFile] = []
         self.is_for_another_user = for_another_user and os.geteuid() == 0
@@ -113,7 +115,8 @@ class HostBundle:
         """Put a file into the bundle, and return True, if `source` has its contents."""
         if not os.access(source, os.R_OK):
             return False
-        target, digest = Path(f"{self.place}{file.path}"), hashlib.sha256()
+        target = Path(f"{self.place}{file.path}")
+        digest = hashlib.sha256()
         target.parent.mkdir(parents=True, exist_ok=True)
         # Another run may trim the cache at any moment.
         with suppress(FileNotFoundError), source.open("rb") as original, target.open("wb") as copy:

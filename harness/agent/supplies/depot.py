@@ -47,7 +47,9 @@ class Depot:
         renew: Callable[[], object],
         mounts: ExitStack,
     ) -> None:
-        self._run, self._tell, self._renew = run, tell, renew
+        self._run = run
+        self._tell = tell
+        self._renew = renew
         self._last_sign = 0.0
         self._mounts = mounts
 

@@ -49,7 +49,8 @@ def read_binary(program: Path) -> Binary | None:
 
 def misfit(program: Path, environment: Mapping[str, str]) -> str:
     """Return why a program can't start with this environment, and what to do, or else ""."""
-    binary, here = read_binary(program), platform.machine()
+    binary = read_binary(program)
+    here = platform.machine()
     if binary is None:
         return _missing_interpreter(program)
     if binary.machine != here:

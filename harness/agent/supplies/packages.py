@@ -63,7 +63,8 @@ def install_packages(packages: Sequence[str], show_life: Callable[[], None]) -> 
     A half-finished installation needs repair by hand. So the package manager is no process of the run, and
     goes on if the run ends.
     """
-    manager, rights = package_manager(), ["sudo", "-n"] if os.geteuid() else []
+    manager = package_manager()
+    rights = ["sudo", "-n"] if os.geteuid() else []
     if rights and not shutil.which("sudo"):
         raise OSError(f"{manager} needs root, and the host has no sudo")
     environment = {name: value for name, value in os.environ.items() if name not in (MARK, "TMPDIR")}

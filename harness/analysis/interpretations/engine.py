@@ -65,7 +65,8 @@ class Alternative(NamedTuple):
 def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a case once the alternatives of a source have been tried, and remarks."""
     case = case._replace(budget=share_of(case.budget, first))
-    survivors, remarks = _Survivors(first), list[str]()
+    survivors = _Survivors(first)
+    remarks = list[str]()
     try:
         for alternative in source(first, case):
             second_result = _under(alternative) if alternative.cases else None

@@ -52,7 +52,8 @@ def explained_away(
     budget = share_of(budget, valid)
 
     def remarks_without(dropped: Sequence[_Option]) -> list[str]:
-        fewer, history = _without(options, dropped), as_read
+        fewer = _without(options, dropped)
+        history = as_read
         with suppress(HistoryError, UsageError, BudgetExceeded):
             budget.check()
             if history.log is not None and names_in(fewer) != names_in(options):

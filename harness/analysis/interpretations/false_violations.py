@@ -68,7 +68,8 @@ def of_the_table(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Altern
 
 
 def _proposals(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Proposal]:
-    of_values, of_jepsen = _may_be_of_values(invalid), is_from_jepsen(case.history)
+    of_values = _may_be_of_values(invalid)
+    of_jepsen = is_from_jepsen(case.history)
     for row in TABLE:
         if row.option and getattr(case.options, row.option) is not None:
             continue
@@ -101,7 +102,8 @@ def _changed(
 
 
 def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]) -> Alternative:
-    words, flags = listed([each.words for each in chosen]), " ".join(each.flags for each in chosen)
+    words = listed([each.words for each in chosen])
+    flags = " ".join(each.flags for each in chosen)
     reason = (
         f"The history is valid if {words}: use {flags}. Only you know whether that is true, so there is no "
         f"verdict yet. If it is not true, this is a violation: {invalid.reason}"
@@ -120,7 +122,8 @@ def _may_be_of_values(invalid: CheckResult) -> bool:
 
 def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Yield remarks for users who know the history as one that passes, by a more lenient checker."""
-    options, lenient = case.options, replace(case.options, nil_reads="any")
+    options = case.options
+    lenient = replace(case.options, nil_reads="any")
     is_for_knossos = case.model.name in REGISTERS and options.consistency not in OF_REGISTERS
     if is_for_knossos and options != lenient and _may_rest_on_nil(invalid, case):
         yield Alternative(KNOSSOS, [case._replace(options=lenient)], only_remarks=True)
@@ -134,7 +137,8 @@ def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterato
 
 def _may_rest_on_nil(invalid: CheckResult, case: HistoryToDecide) -> bool:
     """Return whether the witness may depend on a read of nil."""
-    proof, history = invalid.certificate, case.history
+    proof = invalid.certificate
+    history = case.history
     if proof is None or "operations" not in proof or "past" not in proof:
         return True
     positions = {proof["past"], *(each["position"] for each in proof["operations"])} - {None}

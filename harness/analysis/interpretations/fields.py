@@ -63,7 +63,8 @@ def try_other_readings(
 
     `stated` are the caller's options, and `prepare` makes a case of another reading's history.
     """
-    log, remarks = case.history.log, name_unread(case.history)
+    log = case.history.log
+    remarks = name_unread(case.history)
     questions = open_questions(case.history, stated, _unchecked_functions(case) if log else ())
     if any(each.is_required for each in questions):
         return _unexplained(result, case.history, questions), []
@@ -78,7 +79,8 @@ def try_other_readings(
 
 def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[str] = ()) -> list[Question]:
     """Return all that a file leaves open. `unchecked` are the functions whose results the model ignores."""
-    log, questions = history.log, []
+    log = history.log
+    questions = []
     if log is not None:
         dropped = [each.function for each in history.notes if isinstance(each, DroppedResults)]
         questions = [*log.questions, *log.questions_about_results([*dropped, *unchecked])]
@@ -96,7 +98,8 @@ def _unexplained(result: CheckResult, history: History, questions: Sequence[Ques
     """Return a verdict that is withheld because of fields or words without a meaning."""
     required = [each for each in questions if each.is_required]
     others = [each for each in questions if not each.is_required and result.valid is not False]
-    what, advice = _not_understood(history, required), _advice([*required, *others], ())
+    what = _not_understood(history, required)
+    advice = _advice([*required, *others], ())
     if result.valid is True:
         reason = f"The history would be VALID, but {what}, and may show a violation. {advice}"
         return withdrawn(result, reason, advice.offers)
@@ -200,7 +203,8 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advi
         _subject(each) for question in questions for each in question.alternatives if each.choice.words
     }
     if len(offered) == len(reversing) == 1 and len(words_asked) <= 1:  # the answers exclude each other
-        [(assumed, answers)], named = offered.items(), reversing[0].choice
+        [(assumed, answers)] = offered.items()
+        named = reversing[0].choice
         others = {choice: f"instead {words}" for choice, words in answers.items() if choice != named}
         return _Advice(_answers({named: "that is so", **others}, assumed))
     by_assumption = {each.assumed: each for each in questions}
@@ -212,7 +216,8 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advi
 
 
 def _without_answers(question: Question) -> Sequence[str | Offer]:
-    name, flags = show_name(question.subject or question.path), question.assumed.flags
+    name = show_name(question.subject or question.path)
+    flags = question.assumed.flags
     if question.alternatives:  # they were offered for another question
         return [Offer("Otherwise", flags)]
     if question.advice:

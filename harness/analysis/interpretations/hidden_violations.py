@@ -59,7 +59,8 @@ def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
 
 def _narrow_guess(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
     """Doubt a model that nobody named, if programs that promise more may log the same shapes."""
-    model, tested = case.model, case.history.tested
+    model = case.model
+    tested = case.history.tested
     is_named = case.options.states_model or (tested is not None and tested.model == model.name)
     if isinstance(model, WorkloadModel) and model.is_ambiguous and not is_named:
         yield Alternative(

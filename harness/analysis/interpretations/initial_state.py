@@ -33,7 +33,8 @@ _READS = frozenset({"read", "get"})
 _PAIR = 2
 MAX_RESULTS_PER_KEY = 20
 """Maximum distinct results examined per key when some operations do more than write a value."""
-_CELL_READS, _CELL_WRITES = frozenset({"r", "read"}), frozenset({"w", "write"})
+_CELL_READS = frozenset({"r", "read"})
+_CELL_WRITES = frozenset({"w", "write"})
 
 
 class InitialState(NamedTuple):
@@ -168,7 +169,8 @@ def _shown_by(calls: Calls, kinds: Kinds, model: Model) -> Iterator[_Shown]:
             others.setdefault(kind, invoke)
     looked_at = 0
     for returned, kind in _first_of_each_kind(calls.returns, calls.kinds):
-        number, call = kinds.reads[kind], kinds.calls[kind]
+        number = kinds.reads[kind]
+        call = kinds.calls[kind]
         if number == NONE and (kinds.flat[kind] or not kinds.observer[kind] or call.f not in _READS):
             continue
         if returned >= written.get(number, FOREVER):

@@ -42,7 +42,8 @@ def _new_clocks(history: History) -> list[int]:
     """Return the operations at which a process's time stamps restart."""
     if is_rising(history.time):
         return []
-    cuts, latest = [], dict[int, int]()
+    cuts = []
+    latest = dict[int, int]()
     first = last = history.time[0]
     for index, (process, time) in enumerate(zip(history.process, history.time, strict=True)):
         if time < latest.get(process, time) and time - first < last - time:
@@ -59,7 +60,8 @@ def _pauses(history: History) -> list[int]:
     gaps = filled(len(history), 0)
     latest = idle_times(history.time, history.end_time, history.status, gaps)
     longest = places_in_order(gaps)[::-1][: len(history) // MIN_RUN_OPERATIONS]
-    busy, count = latest - history.time[0], 0
+    busy = latest - history.time[0]
+    count = 0
     for number, index in enumerate(longest, 1):
         busy -= gaps[index]
         if gaps[index] > max(busy, 0):

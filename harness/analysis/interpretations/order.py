@@ -82,7 +82,9 @@ def are_joined_logs(history: History) -> bool:
     """
     if NO_TIME not in history.time:
         return False
-    latest, counts, seen = NEVER, list[int](), set()
+    latest = NEVER
+    counts = list[int]()
+    seen = set()
     for process, indices in groupby(range(len(history)), history.process.__getitem__):
         own = list(indices)
         if process in seen or history.invoke[own[0]] < latest:
@@ -121,7 +123,8 @@ def _client_goes_back(history: History) -> bool:
     seen: dict[tuple[int, int], dict[Any, None]] = {}
     for each in history:
         if each.status == "ok" and each.f in ("read", "get", "write", "put"):
-            key, value = history.key[each.index], freeze(each.result if each.value is None else each.value)
+            key = history.key[each.index]
+            value = freeze(each.result if each.value is None else each.value)
             earlier = seen.setdefault((each.process, key), {})
             is_older = value in earlier and value != next(reversed(earlier))
             if is_older and writers.get((key, value)) is not None:

@@ -220,7 +220,8 @@ def _timeouts(case: HistoryToDecide) -> Proposal | None:
 
 def _named_locks(case: HistoryToDecide) -> Proposal | None:
     """Propose that the values of locks, which no model of a lock looks at, are their names."""
-    history, names = case.history, case.history.values
+    history = case.history
+    names = case.history.values
     if set(case.model.functions) != {"acquire", "release"} or case.options.keyed != "auto" or history.tested:
         return None
     if history.keyed or not all(type(each) in (str, int) for each in names) or len(set(names)) < 2:

@@ -63,12 +63,14 @@ def _linearization_edges(case: HistoryToDecide, proof: Mapping[str, Any]) -> Ite
         change: list[int] = []
         reads: list[int] = []
         for call in search.run(initials.get(freeze(calls.key), initial)):
-            index, is_read = calls.indices[call], columns.kinds.observer[calls.kinds[call]]
+            index = calls.indices[call]
+            is_read = columns.kinds.observer[calls.kinds[call]]
             yield from ((each, index) for each in (change if is_read else reads or change))
             if is_read:
                 reads.append(index)
             else:
-                change, reads = [index], []
+                change = [index]
+                reads = []
         case.budget.check()
 
 
@@ -81,15 +83,19 @@ class _Greedy:
     def __init__(
         self, calls: Calls, kinds: Kinds, model: Model, history: History, followers: Mapping[int, int | None]
     ) -> None:
-        self._calls, self._kinds, self._model = calls, kinds, model
+        self._calls = calls
+        self._kinds = kinds
+        self._model = model
         returns = dict(zip(calls.invokes, calls.returns, strict=True))
         self._due: dict[int, float] = {}
         self._after: dict[int, int | None] = {}
         latest: dict[int, int] = {}
         for call, invoke in enumerate(calls.invokes):
             if invoke in followers:
-                process, position = history.process[calls.indices[call]], followers[invoke]
-                self._after[call], due = latest.get(process), float(returns[invoke])
+                process = history.process[calls.indices[call]]
+                position = followers[invoke]
+                self._after[call] = latest.get(process)
+                due = float(returns[invoke])
                 if returns[invoke] != FOREVER:
                     latest[process] = call
                 while due >= FOREVER and position is not None:  # just before the next call that returned
@@ -121,7 +127,8 @@ class _Greedy:
 
     def _advance(self, waiting: tuple[int, ...], begun: int) -> tuple[tuple[int, ...], int]:
         """Add the calls that were invoked before any waiting one returned."""
-        calls, order = self._calls, self._order
+        calls = self._calls
+        order = self._order
         deadline = min((calls.returns[call] for call in waiting), default=FOREVER)
         while begun < len(order) and calls.invokes[order[begun]] < deadline:
             waiting += (order[begun],)
@@ -132,7 +139,8 @@ class _Greedy:
         self, state: Any, waiting: tuple[int, ...], begun: int
     ) -> Iterator[tuple[int, Any, tuple[int, ...], int]]:
         """Yield each possible next call and its successor state. A legal read is always safe to take."""
-        kinds, step = self._calls.kinds, self._model.step
+        kinds = self._calls.kinds
+        step = self._model.step
         free = sorted(
             (call for call in waiting if self._after[call] not in waiting), key=self._due.__getitem__
         )

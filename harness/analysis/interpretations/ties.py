@@ -43,7 +43,8 @@ UNDECIDED = (
 
 def keep_client_order(valid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, History]:
     """Return the verdict on a history that is valid while ties overlap, and the history that shows it."""
-    history, tied = case.history, ties(case.history)
+    history = case.history
+    tied = ties(case.history)
 
     checks_left = max(MIN_CHECKS, MAX_CHECKED_OPERATIONS // (len(history) + CHECK_OVERHEAD_OPERATIONS))
 

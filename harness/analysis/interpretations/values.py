@@ -64,7 +64,8 @@ def _leaves(value: Any) -> Iterator[Any]:
 
 def are_numbers_text(history: History) -> bool:
     """Return whether all written values are numbers and all read values their texts, or vice versa."""
-    written, read = set[type](), set[type]()
+    written = set[type]()
+    read = set[type]()
     for wrote, found in _accesses(history):
         written.update(map(_kind, _leaves(wrote)))
         read.update(map(_kind, _leaves(found)))
@@ -75,7 +76,8 @@ def are_numbers_text(history: History) -> bool:
 
 def are_integers_floats(history: History) -> bool:
     """Return whether one of the first reads returns a written integer as a float, or vice versa."""
-    written, read = set[tuple[bool, float]](), set[tuple[bool, float]]()
+    written = set[tuple[bool, float]]()
+    read = set[tuple[bool, float]]()
     for access in islice(_accesses(history), FIRST_OPERATIONS):
         for numbers, value in zip((written, read), access, strict=True):
             numbers.update((type(leaf) is int, leaf) for leaf in _leaves(value) if type(leaf) in (int, float))
@@ -100,7 +102,8 @@ def as_numbers(history: History) -> History:
             return {name: parsed(member) for name, member in value.items()}
         return [parsed(each) for each in value] if isinstance(value, list) else whole(value)
 
-    values, results = list(map(parsed, history.values)), list(map(parsed, history.results))
+    values = list(map(parsed, history.values))
+    results = list(map(parsed, history.results))
     return replace(history, values=values, results=results, actions=None)
 
 
@@ -149,7 +152,8 @@ def with_null(history: History, word: str) -> History:
             return [nulled(each) for each in value]
         return None if not isinstance(value, dict) and _as_text(value) == word else value
 
-    values, results = list(map(nulled, history.values)), list(map(nulled, history.results))
+    values = list(map(nulled, history.values))
+    results = list(map(nulled, history.results))
     return replace(history, values=values, results=results, actions=None)
 
 
@@ -217,14 +221,19 @@ def begins_with_written_values(history: History) -> bool:
 
 def without_reads_of(history: History, unwritten: Collection[Any]) -> History:
     """Return the history as if the reads that returned these values had never been answered."""
-    status, values, results = array("q", history.status), list(history.values), list(history.results)
+    status = array("q", history.status)
+    values = list(history.values)
+    results = list(history.results)
     for index, (value, result) in enumerate(zip(values, results, strict=True)):
         if value is None and freeze(result) in unwritten:
-            status[index], results[index] = INFO, None
+            status[index] = INFO
+            results[index] = None
         elif _is_transaction(value) and _is_transaction(result) and len(value) == len(result):
             kept = [place for place, action in enumerate(result) if freeze(action[2]) not in unwritten]
             if kept:
-                values[index], results[index] = [value[at] for at in kept], [result[at] for at in kept]
+                values[index] = [value[at] for at in kept]
+                results[index] = [result[at] for at in kept]
             else:
-                status[index], results[index] = INFO, None
+                status[index] = INFO
+                results[index] = None
     return replace(history, status=status, values=values, results=results, versions={}, actions=None)

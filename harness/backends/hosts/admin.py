@@ -161,7 +161,8 @@ def check(hosts: Sequence[Host], patience: float, test: PlannedTest | None = Non
             clock = min(task.clocks[name], key=lambda answer: answer.margin, default=None)
             failure = _failure(task.hosts[name], examined, met, unreached.get(name, {}))
             if name in lacks:
-                examined["packages"], failure = lacks[name].packages, failure or lacks[name].failure()
+                examined["packages"] = lacks[name].packages
+                failure = failure or lacks[name].failure()
             reports[name] = Report(examined, clock, failure)
         return {name: reports[name] for name in task.hosts}
 

@@ -62,5 +62,6 @@ def whole_run(answers: list[Answer]) -> Offset:
             low[number] = max(low[number], low[number - step] - drift)
             high[number] = min(high[number], high[number - step] + drift)
     between = round(MAX_DRIFT * max(gaps, default=0) / 2)
-    least, most = min(low) - between, max(high) + between
+    least = min(low) - between
+    most = max(high) + between
     return Offset((least + most) // 2, (most - least + 1) // 2)

@@ -53,7 +53,8 @@ class Logins:
     def __post_init__(self) -> None:
         """Build the archive. Raises HarnessError if the folder can't be written."""
         self.remotes: dict[str, Remote] = {}
-        self._waiting, folder = deque(self.hosts), self.folder
+        self._waiting = deque(self.hosts)
+        folder = self.folder
         try:
             folder.mkdir(parents=True, exist_ok=True)
             path = build_archive(folder / "agent.pyz", self.source, self.siblings)

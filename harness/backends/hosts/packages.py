@@ -155,5 +155,6 @@ def refuse_lacking(lacks: Mapping[str, Lack]) -> UsageError:
         return UsageError(sentence)
     error = UnavailableFaultError(sentence)
     lost = {name for lack in lacks.values() for needed in lack.requirements for name in needed.capabilities}
-    error.lacks, error.why = tuple(sorted(lost)), " ".join(lines)
+    error.lacks = tuple(sorted(lost))
+    error.why = " ".join(lines)
     return error

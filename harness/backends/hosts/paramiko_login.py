@@ -105,7 +105,8 @@ def log_in(transport: paramiko.Transport, config: SshConfig, seconds: float) -> 
 
 
 def _check_host_key(key: paramiko.PKey, known: Sequence[KnownKey], config: SshConfig) -> None:
-    name, fingerprint = config.named.name, f"{key.get_name()} {key.fingerprint}"
+    name = config.named.name
+    fingerprint = f"{key.get_name()} {key.fingerprint}"
     if not _is_long(key, config):
         why = f"{name} has an RSA key of {key.get_bits()} bits, fewer than RequiredRSASize"
         raise HostError(HostFailure("host key", why, "Give the host a longer SSH host key."))

@@ -78,7 +78,8 @@ class ParamikoTransport:
 
     def _start(self, command: str) -> paramiko.Channel:
         config = self._config
-        host, port = config.one("hostname"), int(config.one("port", "22"))
+        host = config.one("hostname")
+        port = int(config.one("port", "22"))
         self._socket = socket.create_connection((host, port), stretched(CALL_TIMEOUT_SECONDS))
         if self._closed:
             raise ConnectionAbortedError("it was closed")

@@ -150,7 +150,8 @@ class Hosts(Placement):
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
             pipe.write({"close": {}})
-        self._last_file, self._closing = clock(), set(self.agents)
+        self._last_file = clock()
+        self._closing = set(self.agents)
         while self.agents and clock() < self._last_file + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
         self.errors += tuple(map(self._crash_of, sorted(self._closing - self.agents.keys())))
@@ -234,7 +235,8 @@ class Hosts(Placement):
         if node in self.homes and parts and not {"", ".."}.intersection(parts):
             target = self.cluster.directory / name
             target.parent.mkdir(parents=True, exist_ok=True)
-            piece, self._last_file = zlib.decompress(base64.b64decode(data)), self.cluster.clock()
+            piece = zlib.decompress(base64.b64decode(data))
+            self._last_file = self.cluster.clock()
             with target.open("ab") as out:
                 if piece.strip(b"\0"):
                     out.write(piece)
@@ -282,7 +284,8 @@ class Hosts(Placement):
         return [self._clock_of(name, answers) for name, answers in self._answers.items() if answers]
 
     def _clock_of(self, host: str, answers: list[Answer]) -> HostClock:
-        offset, origin = whole_run(answers), self.cluster.origin
+        offset = whole_run(answers)
+        origin = self.cluster.origin
         some = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]
         walls = [
             ((answer.received - origin) / SECOND, answer.wall / SECOND, answer.margin / SECOND)

@@ -71,7 +71,8 @@ class PortablePython(Struct, frozen=True):
 
 def portable_python() -> PortablePython:
     """Return this Python, which is packed only once. Raises OSError if it can't be."""
-    interpreter, standard = Path(sys.executable).resolve(), Path(sysconfig.get_path("stdlib"))
+    interpreter = Path(sys.executable).resolve()
+    standard = Path(sysconfig.get_path("stdlib"))
     modules = sorted(_modules(standard))
     versions = [(str(file), file.stat().st_mtime_ns) for file in (Path(__file__), interpreter, *modules)]
     packed = cached_file("python", versions, lambda: msgpack.encode(_pack(interpreter, standard, modules)))
@@ -108,7 +109,8 @@ def _pack(interpreter: Path, standard: Path, modules: Sequence[Path]) -> Portabl
     contents = {name: file.read_bytes() for name, file in files.items()}
     contents["bin/python3"] = STARTER
     contents[f"{folder.replace('.', '')}.zip"] = _zipped(standard, modules)
-    lines, stream = [], bytearray()
+    lines = []
+    stream = bytearray()
     for name, content in sorted(contents.items()):
         lines.append(f"{hashlib.sha256(content).hexdigest()} {len(stream)} {len(content)} {name}")
         stream += content

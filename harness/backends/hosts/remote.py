@@ -119,7 +119,9 @@ class Remote:
         """The agent's answer to the last order of `ask`."""
         self._awaits_python = self._was_asked = False
         self._python_pieces: Iterator[bytes] | None = None
-        name, self._logins, self._since = host.name.rpartition("/")[2], logins, logins.clock()
+        name = host.name.rpartition("/")[2]
+        self._logins = logins
+        self._since = logins.clock()
         self._log = logins.folder / f"{name}.log"
         timeout = round(stretched(bootstrap.INPUT_TIMEOUT_SECONDS))
         with self._log.open("ab") as errors:
@@ -214,7 +216,8 @@ class Remote:
         """Go on once our Python is packed, and fail the host if its current step has timed out."""
         if self._awaits_python:
             self._offer_python()
-        waited, patience = self._logins.clock() - self._since, stretched(self._logins.patience)
+        waited = self._logins.clock() - self._since
+        patience = stretched(self._logins.patience)
         if self.step and self.failure is None and waited > patience * SECOND:
             self.failure = no_response(self.step, patience)
 

@@ -75,7 +75,8 @@ def find(hosts: Sequence[NamedHost]) -> tuple[list[Host], dict[str, HostFailure]
     for name in names:
         if names.count(name) > 1:
             raise UsageError(f"The host {name} is named twice.")
-    found, failures = [], {}
+    found = []
+    failures = {}
     for named, asked in [(named, ask(named)) for named in hosts]:  # all at once
         try:
             found.append(_host(read_ssh_config(named, asked)))

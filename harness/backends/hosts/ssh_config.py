@@ -79,7 +79,8 @@ class SshConfig(NamedTuple):
 
     def known_keys(self) -> list[list[KnownKey]]:
         """Return the lines for the host, for each name under which ssh looks it up, in ssh's order."""
-        host, port = self.one("hostname"), self.one("port", "22")
+        host = self.one("hostname")
+        port = self.one("port", "22")
         names = [host] if port == "22" else [f"[{host}]:{port}", host]
         if self.one("hostkeyalias"):
             names = [self.one("hostkeyalias")]

@@ -65,7 +65,9 @@ class Supplier:
         *,
         tries_clocks: bool = False,
     ) -> None:
-        self._supplies, self._homes, self._needs = supplies, homes, needs
+        self._supplies = supplies
+        self._homes = homes
+        self._needs = needs
         self._describe = cache(_describe)
         self._libraries = supplies.bundle.add_libraries()
         self._folders = sorted(str(supplies.bundle.stored_at(folder)) for folder in supplies.bundle.folders)
@@ -79,7 +81,8 @@ class Supplier:
 
     def look(self, remotes: Mapping[str, Remote], turn: Callable[[], None]) -> dict[str, Lack]:
         """Return what each host lacks, after any installation. `turn` waits for the agents' messages."""
-        self._remotes, self._turn = remotes, turn
+        self._remotes = remotes
+        self._turn = turn
         self._talk("packages", {agent: self._look(agent) for agent in remotes})
         installable = {host: lack for host, lack in self._lacks().items() if lack.manager and lack.packages}
         if installable and may_install():
@@ -96,7 +99,8 @@ class Supplier:
     def site(self, agent: str) -> dict[str, Any]:
         """Return the fields of an agent's `Site` that depend on its bundle."""
         clock_files = {name: f"{ON_HOST}{file}" for name, file in self._clock_files_for(agent).items()}
-        place, mounted = self._places.get(agent, ""), self._views[agent].mounted
+        place = self._places.get(agent, "")
+        mounted = self._views[agent].mounted
         launches = {launch["name"]: self._adapted(launch, agent) for launch in self._launches(agent)}
         site = {
             **self._supplies.site,
@@ -188,7 +192,8 @@ class Supplier:
         for agent, remote in self._remotes.items():
             missing = [] if remote.failure else [each for each in self._missing(agent) if not each.substitute]
             if missing:
-                host, seen = remote.host.machine, self._seen[agent]
+                host = remote.host.machine
+                seen = self._seen[agent]
                 missing += lacks[host].requirements if host in lacks else ()
                 lacks[host] = Lack(list(dict.fromkeys(missing)), seen["manager"], seen["is_root"])
         return lacks
@@ -196,7 +201,8 @@ class Supplier:
     # Uploading
 
     def _upload(self, agent: str) -> Dialogue:
-        bundle, added = self._supplies.bundle, [*self._substitutes(agent).values()]
+        bundle = self._supplies.bundle
+        added = [*self._substitutes(agent).values()]
         # A program from an environment such as conda's finds that environment's libraries by relative paths.
         libraries = shared_libraries(added) if added else []
         added += [file for file in libraries if not DISTRIBUTION.match(str(file))]
@@ -219,7 +225,8 @@ class Supplier:
         for pieces in _batches(wanted):
             yield {"receive": {"pieces": pieces}}
         self._places[agent] = answer["place"]
-        missing, projects = self._seen[agent]["missing"], [*map(str, bundle.used_projects())]
+        missing = self._seen[agent]["missing"]
+        projects = [*map(str, bundle.used_projects())]
         if projects:
             answer = yield {"mount": {"projects": projects, "mountable": mountable(bundle, missing)}}
             self._views[agent] = ProjectView(**answer)
@@ -227,7 +234,8 @@ class Supplier:
 
     def _copies(self, agent: str) -> Iterator[BundledFile]:
         """Yield the files beside the named ones of which a host may have an equal copy."""
-        bundle, room = self._supplies.bundle, MAX_COPIED_BYTES
+        bundle = self._supplies.bundle
+        room = MAX_COPIED_BYTES
         homes = bundle.by_home()
         for name, size in self._seen[agent]["copies"].items():
             file = Path(os.path.normpath(name))
@@ -259,7 +267,9 @@ class Supplier:
 
     def _adapted(self, launch: Launch, agent: str) -> Launch:
         """Return a launch that uses the substitutes, and the host's Python in place of one that it lacks."""
-        substitutes, seen, adapted = self._substitutes(agent), self._seen[agent], launch.copy()
+        substitutes = self._substitutes(agent)
+        seen = self._seen[agent]
+        adapted = launch.copy()
         lacks_ours = sys.executable in seen["missing"] or self._views[agent].hides(Path(sys.executable))
         python = {sys.executable: seen["python"]} if lacks_ours else {}
 
@@ -296,7 +306,8 @@ def _describe(file: Path) -> BundledFile:
 
 def _batches(files: Iterable[BundledFile]) -> Iterator[list[tuple[str, str]]]:
     """Yield the pieces of files, in lists of about `PIECE_BYTES`. An empty piece ends each file."""
-    batch, size = [], 0
+    batch = []
+    size = 0
     for file in files:
         # If a build has deleted it meanwhile, the host finds that its digest is wrong.
         with suppress(OSError), Path(file.path).open("rb") as content:
@@ -305,7 +316,8 @@ def _batches(files: Iterable[BundledFile]) -> Iterator[list[tuple[str, str]]]:
                 size += len(batch[-1][1])
                 if size >= PIECE_BYTES:
                     yield batch
-                    batch, size = [], 0
+                    batch = []
+                    size = 0
         batch.append((file.digest, ""))
     if batch:
         yield batch

@@ -49,7 +49,8 @@ class Local(Placement):
         return self.cluster.directory / "supervisor.log"
 
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
-        directory, archive = self.cluster.directory, str(self.archive)
+        directory = self.cluster.directory
+        archive = str(self.archive)
         try:
             directory.mkdir(parents=True, exist_ok=True)
             build_archive(self.archive, shipment.source, shipment.siblings)
@@ -58,7 +59,8 @@ class Local(Placement):
             raise HarnessError(
                 f"The nodes' folder {directory} can't be written: {error.strerror}."
             ) from error
-        (its_input, write), (read, its_output) = os.pipe(), os.pipe()
+        (its_input, write) = os.pipe()
+        (read, its_output) = os.pipe()
         with log:
             self.supervisor = subprocess.Popen(  # noqa: S603  # this Python, and an archive that we just wrote
                 [sys.executable, "-I", "-S", archive],

@@ -33,7 +33,8 @@ class NameServer:
         is_running: Callable[[str], bool],
     ) -> None:
         self._names = {node: [name.lower() for name in own] for node, own in names.items()}
-        self._addresses, self._is_running = addresses, is_running
+        self._addresses = addresses
+        self._is_running = is_running
         self._turns: Counter[str] = Counter()
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # a service may want the port too
@@ -48,7 +49,8 @@ class NameServer:
                 self.socket.sendto(self._response(query).to_wire(want_shuffle=False), client)
 
     def _response(self, query: message.Message) -> message.Message:
-        question, response = query.question[0], message.make_response(query, recursion_available=True)
+        question = query.question[0]
+        response = message.make_response(query, recursion_available=True)
         name = question.name.to_text(omit_final_dot=True).lower()
         running = {self._addresses[node]: own for node, own in self._names.items() if self._is_running(node)}
         if question.rdtype == rdatatype.PTR:

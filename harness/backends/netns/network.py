@@ -119,7 +119,8 @@ class Network:
         for namespace in (self._outside, self._switch, *self._hosts.values()):
             if namespace >= 0:
                 os.close(namespace)
-        self._outside, self._switch = None, -1
+        self._outside = None
+        self._switch = -1
         self._hosts.clear()
 
 

@@ -30,8 +30,11 @@ class Actions:
     def __init__(
         self, queue: EventQueue, network: Network, schedule: Schedule, processes: Processes, clients: Clients
     ) -> None:
-        self._queue, self._network, self._schedule = queue, network, schedule
-        self._processes, self._clients = processes, clients
+        self._queue = queue
+        self._network = network
+        self._schedule = schedule
+        self._processes = processes
+        self._clients = clients
         self._hosts = processes.hosts
         self._tickets = 0
         self._starts: dict[str, list[int]] = {}
@@ -178,7 +181,8 @@ class Actions:
 
     def _do_SetDisk(self, action: base.SetDisk, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
         disk = self._hosts[action.node].disk
-        disk.lose_syncs, disk.delay = action.lose_syncs, round(action.delay * SECOND)
+        disk.lose_syncs = action.lose_syncs
+        disk.delay = round(action.delay * SECOND)
         self._queue.tell("disk", action.node, fields=(action.lose_syncs, action.delay))
         self._network.update()
         return {"lose_syncs": action.lose_syncs, "delay": action.delay, "full": False}

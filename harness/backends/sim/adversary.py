@@ -82,8 +82,12 @@ class Message:
     def __init__(  # noqa: PLR0917  keywords would slow every message
         self, source: str, destination: str, kind: str, number: int, body: Any, receive: Callable[..., None]
     ) -> None:
-        self.source, self.destination, self.type = source, destination, kind
-        self.number, self.body, self.receive = number, body, receive
+        self.source = source
+        self.destination = destination
+        self.type = kind
+        self.number = number
+        self.body = body
+        self.receive = receive
 
     def deliver(self) -> None:
         self.receive(self.source, self.destination, self.body, self.number)
@@ -93,8 +97,11 @@ class Kept:
     """A message that waits for its cue. `recorded` is its position in the recorded schedule."""
 
     def __init__(self, message: Message, sent: int, recorded: int | None, lag: int, *, is_copy: bool) -> None:
-        self.message, self.sent, self.recorded = message, sent, recorded
-        self.lag, self.is_copy = lag, is_copy
+        self.message = message
+        self.sent = sent
+        self.recorded = recorded
+        self.lag = lag
+        self.is_copy = is_copy
 
 
 class Interceptor:
@@ -108,7 +115,8 @@ class Interceptor:
         schedule: Schedule,
         members: Sequence[Member],
     ) -> None:
-        self._queue, self._schedule = queue, schedule
+        self._queue = queue
+        self._schedule = schedule
         self._pause, self._until = adversary.pause, adversary.until
         self._rules: dict[str, list[tuple[int, Interference]]] = {}
         self._keys: dict[Hashable, int] = {}
@@ -144,7 +152,9 @@ class Interceptor:
 
     def draw_anew(self, seed: int, adversary: Adversary | None) -> None:
         """Switch to a new seed. Without an adversary, only release the messages already held."""
-        self._seed, self._keys, self._rules = seed, {}, {}
+        self._seed = seed
+        self._keys = {}
+        self._rules = {}
         for number, rule in enumerate(adversary.rules if adversary else ()):
             self._rules.setdefault(rule.type, []).append((number, rule))
 
@@ -199,7 +209,9 @@ class Interceptor:
 
     def intercept(self, message: Message, arrivals: tuple[int, ...]) -> tuple[int, ...]:
         """Return the arrival times of a new message: none if it is dropped or held."""
-        source, destination, kind = message.source, message.destination, message.type
+        source = message.source
+        destination = message.destination
+        kind = message.type
         now = self._queue.time
         if len(arrivals) != 1 or now >= self._until:
             return arrivals
@@ -282,7 +294,9 @@ class Interceptor:
         """Release the messages that wait for a request. Their links may then be muted."""
         now = self._queue.time
         for each in self._kept.get(cue, ()):
-            source, destination, kind = each.message.source, each.message.destination, each.message.type
+            source = each.message.source
+            destination = each.message.destination
+            kind = each.message.type
             self._misled = (destination, now)
             for _, rule in self._rules.get(kind, ()):
                 if rule.action == "mute":
@@ -302,7 +316,8 @@ class Interceptor:
             self._absent[misled] = range(leaves, leaves + rule.longest)
 
     def _is_muted(self, source: str, destination: str) -> bool:
-        now, absent = self._queue.time, self._absent
+        now = self._queue.time
+        absent = self._absent
         return bool(self._muted) and (
             now < self._muted.get((source, destination), 0)
             or now in absent.get(source, NEVER)

@@ -47,7 +47,9 @@ class Clients:
     """All sessions. Requests go to `processes`, and replies to the runner."""
 
     def __init__(self, queue: EventQueue, network: Network, processes: Processes) -> None:
-        self._queue, self._network, self._processes = queue, network, processes
+        self._queue = queue
+        self._network = network
+        self._processes = processes
         self._retired: set[str] = set()
         self._asked: dict[str, int] = {}
         """Administrators' sessions with a request open, and the tickets of the actions."""
@@ -90,7 +92,8 @@ class Clients:
             place = hostile.tried % len(hostile.bodies)
             self._sessions += place == 0
             hostile.tried += 1
-            session, body = f"{HOSTILE}:{node}:{self._sessions}", hostile.bodies[place]
+            session = f"{HOSTILE}:{node}:{self._sessions}"
+            body = hostile.bodies[place]
             # After a higher number, a node would ignore it as a late copy.
             self.send(f"{session}:{place}" if body.get("msg_id", 1) < 1 else session, node, body)
             self._queue.at(self._queue.time + PAUSE, self._pester, node, hostile)

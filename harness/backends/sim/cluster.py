@@ -87,7 +87,8 @@ class SimulatedCluster:
         self.schedule = Schedule(seed, environment, overrides, peers=self.nodes, record=record, only=only)
         hosts = {}
         for each in members:
-            name, origin = each.name, below(stream(seed, "clock", each.name), 0, LARGEST_ORIGIN)
+            name = each.name
+            origin = below(stream(seed, "clock", each.name), 0, LARGEST_ORIGIN)
             true = each.settings.get("true_clock", False)
             clock = SimulatedClock(origin, 1.0 if true else environment.rates.get(name, 1.0))
             build = partial(classes[each.role], each, tuple(members))
@@ -118,7 +119,8 @@ class SimulatedCluster:
             if tcp
             else Clients(queue, network, processes)
         )
-        network.to_node, network.to_client = processes.receive, clients.receive
+        network.to_node = processes.receive
+        network.to_client = clients.receive
         network.disconnect = clients.disconnect
         self.reach = network.reach
         self.send, self.retire = clients.send, clients.retire

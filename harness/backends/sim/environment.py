@@ -109,7 +109,8 @@ class Environment(Struct, frozen=True, forbid_unknown_fields=True):
 
     def settled(self) -> Environment:
         """Return the environment that applies after `settles`."""
-        network, disk = self.network, self.disk
+        network = self.network
+        disk = self.disk
         return replace(
             self,
             network=Network(min(network.latency, MILLISECOND), min(network.spread, MILLISECOND)),

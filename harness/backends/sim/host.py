@@ -73,9 +73,11 @@ class SimulatedClock:
 
     def set(self, time: int, rate: float, offset: int) -> None:
         """Change the rate and offset from `time` on. The steady reading does not jump."""
-        self._base, self._since = self.steady(time), time
+        self._base = self.steady(time)
+        self._since = time
         self.shift = self._base - time
-        self.rate, self._wall = rate, EPOCH - self.origin + offset
+        self.rate = rate
+        self._wall = EPOCH - self.origin + offset
 
 
 class Cut(NamedTuple):
@@ -145,7 +147,9 @@ class SimulatedDisk:
             return 0
         if how == "wipe":
             gone = len(self.records)
-            self.records, self.torn, self.is_original = [], None, False
+            self.records = []
+            self.torn = None
+            self.is_original = False
             return gone
         self.records[below(stream(seed, "rot"), 0, len(self.records))] = ROTTEN
         return 1
@@ -176,7 +180,9 @@ class Host:
     """
 
     def __init__(self, name: str, clock: SimulatedClock, build: Callable[[], BaseNode], seeds: int) -> None:
-        self.name, self.clock, self.build = name, clock, build
+        self.name = name
+        self.clock = clock
+        self.build = build
         self.seeds = seeds
         """The key from which each incarnation's seed is derived."""
         self.notes: list[NodeNote] = []

@@ -115,7 +115,8 @@ class Schedule:
         self._draw_from(seed, environment, ())
         for (source, destination, kind), lane in self._lanes.items():
             lane.key = stream(seed, "network", source, destination, kind)
-            lane.fates, lane.overrides = lane.key ^ WORD, None
+            lane.fates = lane.key ^ WORD
+            lane.overrides = None
 
     @property
     def messages(self) -> int:
@@ -159,7 +160,8 @@ class Schedule:
         if not may_overtake:
             arrival = lane.order.latest = max(arrival, lane.order.latest)
 
-        delay, copy_delay = arrival - now, None
+        delay = arrival - now
+        copy_delay = None
         if is_duplicated:
             copy_delay = delay + below(lane.key ^ COPY_STREAM, ordinal, LATEST_COPY * self._latency + 1)
         if self.recorded is not None:
@@ -171,8 +173,10 @@ class Schedule:
     def _roll(self, lane: Lane, ordinal: int) -> tuple[bool, bool, bool, bool]:
         """Return whether a message is lost, is in the slow tail, may overtake others, and is duplicated."""
         rolls: Word = number(lane.fates, ordinal)
-        loss_roll, tail_roll = rolls & 0xFFFF, rolls >> 16 & 0xFFFF
-        reorder_roll, duplicate_roll = rolls >> 32 & 0xFFFF, rolls >> 48
+        loss_roll = rolls & 0xFFFF
+        tail_roll = rolls >> 16 & 0xFFFF
+        reorder_roll = rolls >> 32 & 0xFFFF
+        duplicate_roll = rolls >> 48
         loss, tail, reorder, duplicate = self._shares
         return (
             loss_roll < loss,

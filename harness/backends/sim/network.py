@@ -47,7 +47,9 @@ class Network:
         self.interceptor: Interceptor | None = None
         self.reach: list[tuple[int, frozenset[str], frozenset[Link], frozenset[Link]]] = []
         """Reachability changes: time, silent nodes, impaired links, and those of them that deliver."""
-        self._queue, self._schedule, self._hosts = queue, schedule, hosts
+        self._queue = queue
+        self._schedule = schedule
+        self._hosts = hosts
         self._held: dict[Link, list[tuple[Any, ...]]] = {}
 
     def transmit(self, source: str, destination: str, body: Any) -> None:
@@ -64,12 +66,14 @@ class Network:
 
     def carry(self, source: str, destination: str, body: Any, receive: Receive) -> None:
         """Send a message; `receive` is called if and when it arrives."""
-        queue, kind = self._queue, body.get("type", "")
+        queue = self._queue
+        kind = body.get("type", "")
         arrivals = self._schedule.message(source, destination, kind, queue.time)
         number = queue.count()
         if queue.trace is not None:
             self._tell_sent(source, destination, body, number, len(arrivals))
-        hosts, interceptor = self._hosts, self.interceptor
+        hosts = self._hosts
+        interceptor = self.interceptor
         is_between_nodes = source in hosts and destination in hosts
         link = self.link(source, destination)
         policy = self.links.policies.get(link)
@@ -109,7 +113,8 @@ class Network:
 
         Segments have their strikes in `tcp.py`, which would only send again what was lost here.
         """
-        link, is_reply = self.link(source, destination), "in_reply_to" in body
+        link = self.link(source, destination)
+        is_reply = "in_reply_to" in body
         if HEADER in body or not (is_reply or CLIENTS in link):
             return False
         striker = self.links.strikers.strike(link, self._queue.time, is_reply=is_reply)
@@ -141,7 +146,8 @@ class Network:
 
     def update(self) -> None:
         """Recompute reachability and release held messages after policies or nodes changed."""
-        policies, now = self.links.policies, self._queue.time
+        policies = self.links.policies
+        now = self._queue.time
         for link in [each for each in self._held if each not in policies or not policies[each].hold]:
             for entry in self._held.pop(link):
                 self._queue.at(now, *entry)

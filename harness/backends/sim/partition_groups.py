@@ -60,7 +60,8 @@ class PartitionGroups:
 
     def is_due(self, node: str, rule: Interference, round_number: int, now: int) -> bool:
         """Return whether a node needs a new group for a message of this rule and round."""
-        group, phase = self._groups.get(node, NO_GROUP), (rule.type, round_number)
+        group = self._groups.get(node, NO_GROUP)
+        phase = (rule.type, round_number)
         if now >= group.ends:
             return True
         if rule.action == "majority":
@@ -69,9 +70,12 @@ class PartitionGroups:
 
     def draw(self, link: tuple[str, str], rule: Interference, round_number: int, now: int, seed: int) -> None:
         """Draw a group for the link's sender from the receiver and its peers."""
-        node, random = link[0], Random(seed)
-        peers, before = self._peers[link[1]], self._groups.get(node, NO_GROUP)
-        order, size = random.sample(peers, len(peers)), len(peers) // 2 + 1
+        node = link[0]
+        random = Random(seed)
+        peers = self._peers[link[1]]
+        before = self._groups.get(node, NO_GROUP)
+        order = random.sample(peers, len(peers))
+        size = len(peers) // 2 + 1
         later = rule.action == "minority"
         few = later and random.random() < rule.share
         if random.random() < AVOID_MINORITY_PROBABILITY:
@@ -96,10 +100,12 @@ class PartitionGroups:
 
     def separate(self, one: str, other: str, now: int) -> bool:
         """Return whether a message between two nodes is dropped."""
-        apart, newest = False, -1
+        apart = False
+        newest = -1
         for node, peer in ((one, other), (other, one)):
             group = self._groups.get(node, NO_GROUP)
             concerned = peer in group.inside or peer in group.outside
             if concerned and newest < group.began <= now < group.ends:
-                apart, newest = peer in group.outside, group.began
+                apart = peer in group.outside
+                newest = group.began
         return apart

@@ -102,7 +102,9 @@ class Processes:
         """Of the nodes that are Python programs."""
         self.known_repeats: dict[str, set[str]] | None = {} if omits_repeats else None
         """By node, what its earlier restarts have repeated, if that is left out."""
-        self._queue, self._network, self._schedule = queue, network, schedule
+        self._queue = queue
+        self._network = network
+        self._schedule = schedule
         self._watch = frozenset(watch)
         self._crash_points = {(each.node, each.label, each.ordinal): each for each in crash_points}
         self._coarse = {each.label for each in crash_points if is_coarse(each.label)}
@@ -111,13 +113,15 @@ class Processes:
         self._pids = count(1_001)
         self.struck: dict[CrashPoint, int] = {}
         """When each crash point was hit, if it was."""
-        self._instant, self._look_at = 0, SPIN
+        self._instant = 0
+        self._look_at = SPIN
         """For spin detection: the time at the last check, and the step count of the next check."""
         self._turn: Callable[[], None] | None = None
 
     def turn_after(self, step: int, turn: Callable[[], None]) -> None:
         """Call `turn` as soon as the cluster has taken `step` steps, before anything else happens."""
-        self._look_at, self._turn = step - 1, turn
+        self._look_at = step - 1
+        self._turn = turn
 
     # Incarnations.
 
@@ -215,7 +219,8 @@ class Processes:
     def _look(self) -> None:
         """Stop a node that loops on zero-delay timers or messages to itself, or call `turn` if it is due."""
         spins = self._instant == self._queue.time and self._turn is None
-        self._instant, self._look_at = self._queue.time, self.steps + SPIN
+        self._instant = self._queue.time
+        self._look_at = self.steps + SPIN
         if self._turn is not None:
             self._queue.next(self._turn)
             self._turn = None
@@ -224,7 +229,8 @@ class Processes:
 
     def _perform(self, host: Host, effects: Iterable[Effect]) -> None:
         """Perform effects in order, until the node is stopped between two of them."""
-        queue, name = self._queue, host.name
+        queue = self._queue
+        name = host.name
         iterator = iter(effects)
         for effect in iterator:
             kind = type(effect)
@@ -365,7 +371,8 @@ class Processes:
 
     def set_clock(self, host: Host, rate: float, offset: int) -> None:
         """Change the rate and offset of a node's clocks, and reschedule its timers."""
-        now, former = self._queue.time, host.clock.rate
+        now = self._queue.time
+        former = host.clock.rate
         host.clock.set(now, rate, offset)
         if former != rate:
             for name, due in list(host.timers.items()):

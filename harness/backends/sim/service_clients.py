@@ -50,7 +50,8 @@ class ServiceClients(Clients):
         self._services = {
             name: node for name, node in nodes.items() if can(node, OWN_SOCKETS) and node.has_remote_clients()
         }
-        self._members, self._seed = members, seed
+        self._members = members
+        self._seed = seed
         self._host: ClientHost | None = None
         self._clock = SimulatedClock(0)
         self._timer_due: int | None = None
@@ -59,7 +60,8 @@ class ServiceClients(Clients):
         if dest not in self._services:
             super().send(client, dest, body)
             return
-        queue, number = self._queue, self._queue.count()
+        queue = self._queue
+        number = self._queue.count()
         queue.tell("send", client, dest, number, fields=body)
         queue.tell("answer", dest, client, number, fields=body)  # it has arrived, though no node takes a step
         if self._host is None:
@@ -80,7 +82,8 @@ class ServiceClients(Clients):
             self._host.release_resources()
 
     def _step(self, event: Event) -> None:
-        host, queue = self._host, self._queue
+        host = self._host
+        queue = self._queue
         assert host is not None
         try:
             effects = host.step(event, self._clock.read(queue.time))

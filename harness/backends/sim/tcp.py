@@ -67,7 +67,9 @@ class Tcp:
     """All connections of a cluster."""
 
     def __init__(self, queue: EventQueue, network: Network, hosts: Mapping[str, Host]) -> None:
-        self._queue, self._network, self._hosts = queue, network, hosts
+        self._queue = queue
+        self._network = network
+        self._hosts = hosts
         self._ends: dict[str, dict[str, _End]] = defaultdict(dict)
         """By node and connection."""
         self._powered_off: dict[str, int] = {}
@@ -89,7 +91,8 @@ class Tcp:
 
     def _is_struck(self, end: _End, body: Any) -> bool:
         """Lose a segment and its connection if a fault strikes, as `agent/network/tcp_strikes.py` does."""
-        queue, request_bytes = self._queue, end.request_bytes or None
+        queue = self._queue
+        request_bytes = end.request_bytes or None
         if request_bytes:
             end.request_bytes = 0
         link = self._network.link(end.node, end.peer)
@@ -112,7 +115,8 @@ class Tcp:
 
     def _reset(self, source: str, destination: str, end: _End, receive: Any) -> None:
         """Send a reset at once, though after the step that the process is in."""
-        body, message = _control(end.name, end.port, "reset"), self._queue.count()
+        body = _control(end.name, end.port, "reset")
+        message = self._queue.count()
         self._queue.tell("send", source, destination, message, fields=body)
         self._queue.at(self._queue.time, receive, source, destination, body, message)
 
@@ -184,14 +188,17 @@ class Tcp:
         was_oldest = next(iter(sender.missing), None) == number
         sender.missing.pop(number, None)
         if not sender.missing:
-            sender.retry_at, sender.retries = None, 0
+            sender.retry_at = None
+            sender.retries = 0
             if sender.closed:
                 self._forget(sender)
         elif was_oldest:
             # After a loss, everything behind the repeated segment follows at once.
-            for body in list(sender.missing.values()) if sender.retries else ():
-                self._transmit(sender, body)
-            sender.retries, sender.waiting_since = 0, self._queue.time
+            if sender.retries:
+                for body in list(sender.missing.values()):
+                    self._transmit(sender, body)
+            sender.retries = 0
+            sender.waiting_since = self._queue.time
             self._set_retry(sender)
 
     def _arrive_reset(self, source: str, destination: str, body: Any, message: int) -> None:

@@ -79,7 +79,8 @@ class Trace:
     def __init__(self, keep: Keep = "all") -> None:
         self.entries: list[TraceEntry] = []
         self.lines: list[str] = []
-        self._keep, self.is_whole = keep, keep != "lines"
+        self._keep = keep
+        self.is_whole = keep != "lines"
         self._digest = None if keep == "entries" else blake2b(digest_size=DIGEST_BYTES)
         self._new_lines: list[str] = []
 

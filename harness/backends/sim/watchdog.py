@@ -78,11 +78,14 @@ class _StepWatcher:
         at, machine = _machine(stack)
         if self.stopped and machine is not None:
             raise _Stop(self, self.stopped)
-        now, before = _available_time(), self._ticked
+        now = _available_time()
+        before = self._ticked
         self._ticked = now
         if machine is None or stack[at] is not self._call:
             self._call = None if machine is None else stack[at]
-            self._spent, self._common, self._lines = 0.0, [], {}
+            self._spent = 0.0
+            self._common = []
+            self._lines = {}
             return
         if getattr(machine, "launching", False) or any(_module(each) in EXCUSED for each in stack[at:]):
             return

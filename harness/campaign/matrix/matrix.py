@@ -53,7 +53,8 @@ def searches(
     controlled = dict.fromkeys(target.system for target in targets) if controls is None else controls
     listed = []
     for number in range(1, tries + 1):
-        with_bugs, without = [], []
+        with_bugs = []
+        without = []
         for on, faults in columns:
             limit = DEFAULT_SECONDS[on] if seconds is None else seconds
             search = Search(system="", on=on, faults=faults, number=number, seconds=limit, seeds=seeds)

@@ -97,7 +97,8 @@ def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
 
 def _run(search: Search, store: Path) -> BugSearchResult:
     """Run until a violation was found or the time is up; a control runs once."""
-    begun, runs = monotonic(), 0
+    begun = monotonic()
+    runs = 0
     while True:
         runs += 1
         words = [*run_words(_options(search, runs)), "--fail-fast"]

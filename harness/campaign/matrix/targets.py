@@ -52,7 +52,8 @@ def targets(systems: Sequence[str], only: Collection[str] = ()) -> list[Target]:
         UsageError: there is no such system, or none of them has such a bug.
     """
     found: dict[tuple[str, frozenset[str]], Target] = {}
-    missing, names = set(only), []
+    missing = set(only)
+    names = []
     for name in systems:
         system: type[System] = registry.find("systems", name).value
         known = {bug.name: bug for bug in system.bugs}

@@ -68,7 +68,8 @@ class RealRevisions:
     def run(self) -> Mapping[str, Any]:
         """Run the plan once with the revision that is checked out, and return the verdict."""
         with tempfile.TemporaryDirectory(dir=self.tree.path.parent) as folder:
-            described, store = RunDirectory(Path(folder)), Path(folder, "store")
+            described = RunDirectory(Path(folder))
+            store = Path(folder, "store")
             write_record(described, self.record)
             words = ["replay", folder, *allowing([str(self.tree.path)])]
             verdict = Subcommand(words, store, self.record.spec.longest_seconds).wait()

@@ -56,7 +56,8 @@ class RealBisection:
             for _ in range(ceil(1 / self.suspects.rate)):  # a build may take longer than a run
                 if self._is_over() or self._run(place) is not False:
                     break
-        ids, places = self.suspects.ids, sorted({*self._failed, *self._passed, *self._broken})
+        ids = self.suspects.ids
+        places = sorted({*self._failed, *self._passed, *self._broken})
         return Answer(
             suspects=likely_suspects(self.suspects),
             good=ids[0],
@@ -99,7 +100,8 @@ class RealBisection:
 
     def _next(self) -> int | None:
         """Return the revision to run next, or None if the search is over."""
-        suspects, chances = self.suspects, self.suspects.chances()
+        suspects = self.suspects
+        chances = self.suspects.chances()
         best = chances.index(max(chances))
         if not chances[best]:
             raise UsageError(
@@ -109,7 +111,8 @@ class RealBisection:
         if chances[best] < MIN_CONFIDENCE:
             return suspects.telling(ceil(1 / suspects.rate), without=self._broken)
         # Whatever was believed before, the parent has to pass more often than luck would explain.
-        parent, enough = suspects.before[best], log(1 - MIN_CONFIDENCE) / log(1 - suspects.rate)
+        parent = suspects.before[best]
+        enough = log(1 - MIN_CONFIDENCE) / log(1 - suspects.rate)
         return parent if best and parent not in self._broken and self._passed[parent] < enough else None
 
     def _run(self, place: int) -> bool | None:

@@ -193,7 +193,8 @@ class Bisection:
         )
 
     def _answer(self, best: int) -> Answer:
-        chances, ids = self.suspects.chances(), self.suspects.ids
+        chances = self.suspects.chances()
+        ids = self.suspects.ids
         number = self._failing(best)
         return Answer(
             suspects=likely_suspects(self.suspects),
@@ -220,7 +221,8 @@ class Bisection:
 
         As evidence for the user, the same run has to fail with the commit and pass without it.
         """
-        before, number = self.suspects.before[best], self._failing(best)
+        before = self.suspects.before[best]
+        number = self._failing(best)
         if best == 0 or best in self._broken:
             return None
         if number is None:
@@ -240,7 +242,9 @@ class Bisection:
         seen = self._seen[place]
         unseen = [number for number in dict.fromkeys([0, *reversed(self._known)]) if number not in seen]
         known = unseen[:MAX_KNOWN_FAILURES]
-        waiting, failed, passed = {*known}, 0, 0
+        waiting = {*known}
+        failed = 0
+        passed = 0
         without_evidence = 0
         numbers = chain(known, islice(self._near, NEARBY_RUNS), self._drawn)
         try:
@@ -261,7 +265,8 @@ class Bisection:
                     by_chance = number not in known and is_drawn(number)
                     without_evidence = 0
                     self.suspects.saw(place, fails=fails, by_chance=by_chance)
-                    failed, passed = failed + (by_chance and fails), passed + (by_chance and not fails)
+                    failed = failed + (by_chance and fails)
+                    passed = passed + (by_chance and not fails)
                     if fails and number not in known:
                         self._known.append(number)
                     self.progress(sum(map(len, self._seen.values())), self._left, self._elapsed)

@@ -163,7 +163,8 @@ def commits_between(top: Path, good: str, bad: str) -> Suspects:
     Raises:
         UsageError: one of them doesn't exist, `bad` doesn't contain `good`, or there are none or too many.
     """
-    first, last = commit_of(top, good), commit_of(top, bad)
+    first = commit_of(top, good)
+    last = commit_of(top, bad)
     if first == last:
         raise _lacking_commits(top, f"There are no commits between {good} and {bad}: they are the same.")
     if git(top, "rev-list", "--max-count=1", f"{last}..{first}"):

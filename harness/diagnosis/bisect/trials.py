@@ -70,7 +70,8 @@ class RevisionRuns:
             return lambda _number: refused
 
         def shows(number: int) -> Shown:
-            case, needed = self.number(number), resolved
+            case = self.number(number)
+            needed = resolved
             try:
                 if is_drawn(number):
                     needed = self.space().resolve(case)
@@ -83,10 +84,8 @@ class RevisionRuns:
                 return Shown(reason=str(error))
             assessment = assess(needed, outcome)
             objection = next((check.reason for check in assessment.checks if check.valid is not True), "")
-            finding, run = (
-                assessment.finding(resolved.system.name),
-                result_of(needed, outcome, assessment, number),
-            )
+            finding = assessment.finding(resolved.system.name)
+            run = result_of(needed, outcome, assessment, number)
             return Shown(finding, assessment.kinds, objection=objection, run=run)
 
         return shows

@@ -101,9 +101,13 @@ def never_falling(shares: Sequence[Share]) -> list[float]:
     """Return the curve nearest to these shares that never falls, by pooling neighbours that violate it."""
     pools: list[tuple[int, int, int]] = []
     for each in shares:
-        failed, tried, steps = each.failed, each.tried, 1
+        failed = each.failed
+        tried = each.tried
+        steps = 1
         while pools and pools[-1][0] * tried >= failed * pools[-1][1]:
             before = pools.pop()
-            failed, tried, steps = failed + before[0], tried + before[1], steps + before[2]
+            failed = failed + before[0]
+            tried = tried + before[1]
+            steps = steps + before[2]
         pools.append((failed, tried, steps))
     return [failed / tried for failed, tried, steps in pools for _ in range(steps)]

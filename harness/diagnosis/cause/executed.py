@@ -108,7 +108,8 @@ class _Recorder:
 
     def __init__(self, until: int | None, *, origins: bool) -> None:
         self.steps: list[HandledEvent] = []
-        self._until, self._with_origins = until, origins
+        self._until = until
+        self._with_origins = origins
         self._path: list[tuple[str, CodeType, int, str]] = []
         self._paths: dict[tuple[Any, ...], tuple[Visit, ...]] = {}
         self._origins: list[Origin | None] = []
@@ -128,7 +129,8 @@ class _Recorder:
             # A handler may call `step` itself; that is part of the step under way.
             if self._node is not None:
                 return node.step(instance, event, now)
-            self._node, previous = instance, sys.gettrace()
+            self._node = instance
+            previous = sys.gettrace()
             effects: Sequence[Effect] = ()
             raised = None
             sys.settrace(self._enter)
@@ -155,7 +157,9 @@ class _Recorder:
         origins = chain(self._origins, repeat(None))
         done = list(zip(effects, origins, strict=False)) if self._with_origins and effects else ()
         self.steps.append(HandledEvent(world.now(), name, self._paths[visited], done, raised))
-        self._path, self._origins, self._node = [], [], None
+        self._path = []
+        self._origins = []
+        self._node = None
 
     def _enter(self, frame: FrameType, _event: str, _argument: object) -> Callable[..., Any] | None:
         if _runs_own_code(frame):

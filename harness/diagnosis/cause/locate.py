@@ -73,7 +73,8 @@ def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
         UsageError: the case can't be run, or shows no violation.
         HarnessError: a node raised before it was first ready.
     """
-    deadline, traced = process_time() + seconds, trace_lines(case)
+    deadline = process_time() + seconds
+    traced = trace_lines(case)
     spectrum = _Search(case, resolve(case)).spectrum(deadline)
     places = sorted(starmap(Place, spectrum.contrasts().items()), key=lambda each: -each.contrast.excess)
     return replace(traced, places=places, failing=spectrum.failing, passing=spectrum.passing)

@@ -146,7 +146,8 @@ def find_cause(
 def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
     """Yield the futures to try, each chosen lazily from the results so far."""
     drawn: dict[tuple[int, int], int] = {}
-    rises, idle = 1, 0
+    rises = 1
+    idle = 0
     while rises <= MAX_TURNING_POINTS:
         for place, curve in enumerate(curves.values()):
             step = curve.ask(rises)
@@ -156,7 +157,8 @@ def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
                 nth = drawn[step, place] = drawn.get((step, place), -1) + 1
                 yield step * NUMBERS_PER_STEP + nth * len(curves) + place
         if idle >= len(curves):
-            rises, idle = rises + 1, 0
+            rises = rises + 1
+            idle = 0
 
 
 def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, SimulatedOutcome, Assessment, str]:

@@ -37,8 +37,10 @@ class Spectrum:
 
     def __init__(self, failure: Sequence[HandledEvent]) -> None:
         self._observed = _observations(failure)
-        self._failing, self._passing = Counter(self._observed), Counter[tuple["Visit", int]]()
-        self.failing, self.passing = 1, 0
+        self._failing = Counter(self._observed)
+        self._passing = Counter[tuple["Visit", int]]()
+        self.failing = 1
+        self.passing = 0
 
     def add(self, steps: Sequence[HandledEvent], *, failed: bool) -> None:
         """Count one more run."""
@@ -52,11 +54,13 @@ class Spectrum:
         A line that passing runs execute as often as failing ones is left out.
         """
         best: dict[CodeType, Contrast] = {}
-        for visit, times in self._observed if self.passing else ():
-            failing, passing = self._failing[visit, times], self._passing[visit, times]
-            excess = failing / self.failing - passing / self.passing
-            if excess > (best[visit.code].excess if visit.code in best else 0):
-                best[visit.code] = Contrast(visit.line, visit.result, times, failing, passing, excess)
+        if self.passing:
+            for visit, times in self._observed:
+                failing = self._failing[visit, times]
+                passing = self._passing[visit, times]
+                excess = failing / self.failing - passing / self.passing
+                if excess > (best[visit.code].excess if visit.code in best else 0):
+                    best[visit.code] = Contrast(visit.line, visit.result, times, failing, passing, excess)
         return best
 
 

@@ -132,7 +132,8 @@ class Partition(Fault):
         Raises:
             UnresolvedTargetError: it needs a leader, and there is none at the moment.
         """
-        nodes, shape = view.nodes, self.shape or HALVES
+        nodes = view.nodes
+        shape = self.shape or HALVES
         if self.links is not None:
             return frozenset(self.links)
         if self.groups is not None:

@@ -141,7 +141,8 @@ def faults_before(
     # A property may cite only the start of the story, and a key may have broken long before it was read.
     if "notes" in evidence or ("errors" in evidence and not is_outage):
         seen = inf
-    began, earlier = injection_times(records, history), []
+    began = injection_times(records, history)
+    earlier = []
     for record in sorted((each for each in records if each.id in began), key=lambda each: began[each.id]):
         if began[record.id] > seen:
             break

@@ -79,7 +79,8 @@ def _reason(facts: Facts, outage: Span) -> str:
     """Say what kept the system from owing service in the greatest part of an outage."""
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
-    system, faults = facts.system, [*facts.faults, *absences(facts)]
+    system = facts.system
+    faults = [*facts.faults, *absences(facts)]
     during = [
         part for part in stretches(faults, outage.end, facts.members, system) if part.end > outage.start
     ]
@@ -99,7 +100,8 @@ def _simulated_reason(system: type[System], run: RecordedRun, outage: Span) -> s
     middle = (outage.start + outage.end) // 2
     if not run.quick and (run.settled is None or middle < run.settled):
         return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
-    serving, lengths = Serving(run.members, system), Counter[str]()
+    serving = Serving(run.members, system)
+    lengths = Counter[str]()
     ends = [*(reach.time for reach in run.reach[1:]), run.ended]
     for reach, end in zip(run.reach, ends, strict=False):
         overlap = min(end, outage.end) - max(reach.time, outage.start)

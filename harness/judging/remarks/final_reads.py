@@ -22,7 +22,9 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
     read = {attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"}
     if len(read) != 1 or len(facts.system.served_by(facts.members)) == 1:
         return result
-    (node,), reason, violations = read, result.reason, []
+    (node,) = read
+    reason = result.reason
+    violations = []
     if _is_only_server(facts, node):
         return result
     for violation in result.violations:

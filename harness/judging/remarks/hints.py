@@ -78,7 +78,8 @@ def other_size(spec: RunSpec, system: type[System]) -> str:
         return ""
     sizes = []
     for name, role in system.roles.items():
-        count, usual = sum(each.role == name for each in spec.members), role.count * role.groups
+        count = sum(each.role == name for each in spec.members)
+        usual = role.count * role.groups
         noun = f"`{name}` node" if len(system.roles) > 1 else "node"
         if count != usual:
             sizes.append(f"{count} {noun}{'s' * (count != 1)} instead of the usual {usual}")

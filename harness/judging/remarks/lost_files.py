@@ -78,8 +78,9 @@ def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
     """Yield every loss of a run's power cuts."""
     for record in records:
         for seen in record.evidence:
-            for loss in seen.get("outcome", {}).get("lost", ()) if seen.get("action") == "PowerCut" else ():
-                yield LostFile(record, str(seen["node"]), loss)
+            if seen.get("action") == "PowerCut":
+                for loss in seen.get("outcome", {}).get("lost", ()):
+                    yield LostFile(record, str(seen["node"]), loss)
 
 
 def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:

@@ -84,9 +84,11 @@ def suspect_strikes(
     moment = _moment(witnesses[0], history)
     # What a property cites may be the start of the story, such as the submission of a job that gets lost.
     if moment is not None and "cited_operations" not in witnesses[0]:
-        first, last = 0, float(moment)
+        first = 0
+        last = float(moment)
     else:
-        first, last = min((start for start, _ in spans[0]), default=0), inf
+        first = min((start for start, _ in spans[0]), default=0)
+        last = inf
     near = suspects[0] or [strike for strike in strikes if first <= strike.time <= last]
     return sorted(
         near, key=lambda strike: (not strike.is_reply, -shared[strike.kind], abs(strike.time - (moment or 0)))
@@ -137,7 +139,8 @@ def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
         if strike.fault in entries:
             kinds.setdefault(strike.kind, strike)
     # The ranking is a guess, so after its first come the shortest requests: a commit carries no data.
-    first, others = list(kinds.values())[:1], list(kinds.values())[1:]
+    first = list(kinds.values())[:1]
+    others = list(kinds.values())[1:]
     aims = [*first, *sorted(others, key=lambda strike: strike.request_bytes or inf)][:MOST_AIMS]
     aimed = []
     for count in AIMED_STRIKES:

@@ -29,7 +29,8 @@ SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.nam
 
 def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
     """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
-    system, roles = facts.system, {member.name: member.role for member in members_at_work(facts)}
+    system = facts.system
+    roles = {member.name: member.role for member in members_at_work(facts)}
     hit: dict[str, set[str]] = defaultdict(set)
     for fault in effective_faults(facts):
         nodes = fault.nodes or [end for link in fault.impaired for end in link]
@@ -91,7 +92,8 @@ def exposure(facts: Facts) -> dict[str, int]:
     windows = sorted(
         (facts.injection_of(each) or 0, each.cleared or facts.now) for each in effective_faults(facts)
     )
-    starts, latest_ends = [start for start, _ in windows], [*accumulate((end for _, end in windows), max)]
+    starts = [start for start, _ in windows]
+    latest_ends = [*accumulate((end for _, end in windows), max)]
     met = writes = exposed = 0
     for attempt in facts.attempts.all:
         begun = bisect_left(starts, attempt.ended)

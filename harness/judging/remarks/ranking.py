@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional: OptionalSteps) -> list[str]:
     """Return all remarks, those that matter most first."""
-    outcome, history, notes, violations = run.outcome, run.history, run.notes, draft.violations
+    outcome = run.outcome
+    history = run.history
+    notes = run.notes
+    violations = draft.violations
     members = judgement.facts.members
     excused = draft.context.get("excused")
     sources: list[Callable[[], Iterable[str]]] = [

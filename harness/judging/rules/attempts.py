@@ -31,7 +31,9 @@ WRITES = frozenset({"write", "put", "append", "add", "enqueue", "txn", "transfer
 NEVER_REFUSED = READS | WRITES | {"dequeue", "delete", "cas"}
 """Operations that a healthy system has no reason to refuse for ever, as it may a lock."""
 
-_INVOKED, _ENDED, _SERVED = attrgetter("invoked"), attrgetter("ended"), attrgetter("served")
+_INVOKED = attrgetter("invoked")
+_ENDED = attrgetter("ended")
+_SERVED = attrgetter("served")
 
 
 class Attempt(Struct, frozen=True, kw_only=True, gc=False):
@@ -95,7 +97,9 @@ class Track:
 
     def copy(self) -> Track:
         track = Track()
-        track._attempts, track._served, track.last_end = self._attempts[:], self._served[:], self.last_end
+        track._attempts = self._attempts[:]
+        track._served = self._served[:]
+        track.last_end = self.last_end
         return track
 
     def __len__(self) -> int:
@@ -148,7 +152,8 @@ def _insert(attempts: list[Attempt], attempt: Attempt) -> None:
 
 
 def _tracks(attempts: Iterable[Attempt], field: str) -> dict[str, Track]:
-    groups, group_of = defaultdict(list), attrgetter(field)
+    groups = defaultdict(list)
+    group_of = attrgetter(field)
     for attempt in attempts:
         groups[group_of(attempt)].append(attempt)
     return defaultdict(Track, {name: Track(group) for name, group in groups.items()})
@@ -185,11 +190,9 @@ class Attempts:
     def _copy(self) -> Attempts:
         """Return a copy. The first abort may come after hours, when building one would hold up the run."""
         copy = Attempts()
-        copy.all, copy.by_function, copy.by_node = (
-            self.all.copy(),
-            _copies(self.by_function),
-            _copies(self.by_node),
-        )
+        copy.all = self.all.copy()
+        copy.by_function = _copies(self.by_function)
+        copy.by_node = _copies(self.by_node)
         copy.by_kind.update((kind, _copies(tracks)) for kind, tracks in self.by_kind.items())
         return copy
 
@@ -241,7 +244,8 @@ def missing_beyond_chance(
     A function that makes a share p of the run is missing from n operations by chance with probability
     (1 - p)^n. That is no excuse where nothing was counted, or for one that the run never attempted.
     """
-    total, counted = sum(tried.values()), sum(counts.values())
+    total = sum(tried.values())
+    counted = sum(counts.values())
 
     def may_be_chance(tries: int) -> bool:
         if not counted or not tries:

@@ -80,7 +80,8 @@ class Availability:
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = defaultdict(set)
         asked = claimed = lasted = 0
-        by_fault, ok_under = self._stretches_by_fault(), defaultdict[str, set[str]](set)
+        by_fault = self._stretches_by_fault()
+        ok_under = defaultdict[str, set[str]](set)
         for fault in self._facts.faults:
             for stretch in filter(self._is_testable, by_fault[fault.id]):
                 ok_under[fault.fault].update(f for f, count in self._successes[stretch].items() if count)
@@ -131,7 +132,8 @@ class Availability:
 
     def _faults_before_stretches(self) -> dict[Stretch, list[FaultRecord]]:
         """Group the faults by the first testable stretch after each, in the order of their ends."""
-        testable, preceding = list(self._successes), defaultdict(list)
+        testable = list(self._successes)
+        preceding = defaultdict(list)
         for fault in sorted(self._facts.faults, key=lambda fault: fault.cleared or 0):
             cleared = FOREVER if fault.cleared is None else fault.cleared
             following = bisect_left(testable, cleared, key=lambda stretch: stretch.start)

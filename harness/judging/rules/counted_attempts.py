@@ -101,11 +101,10 @@ def _others_serving(
 ) -> int:
     """Count the other nodes that served in the window, between a node's successes around some failures."""
     tracks = facts.tracks[kind]
-    last, following = (
-        tracks[node].last_served(failures[0].invoked),
-        tracks[node].first_served(failures[-1].invoked),
-    )
-    start, end = last.invoked if last else 0, following.invoked if following else FOREVER
+    last = tracks[node].last_served(failures[0].invoked)
+    following = tracks[node].first_served(failures[-1].invoked)
+    start = last.invoked if last else 0
+    end = following.invoked if following else FOREVER
     count = 0
     for peer, attempts in by_node.items():
         if peer != node and attempts:

@@ -167,7 +167,8 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
         return True
     if facts.has_served_beside:
         return False
-    start, end = min(each.invoked for each in refusals), max(each.invoked for each in refusals)
+    start = min(each.invoked for each in refusals)
+    end = max(each.invoked for each in refusals)
     failing = {attempt.node for attempt in refusals}
 
     def are_steady(answers: Sequence[Attempt], among: Sequence[Attempt]) -> bool:
@@ -234,12 +235,13 @@ def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -
 
 
 def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
-    for fault in facts.faults if nodes else ():
-        if any(seen.get("outcome", {}).get("lasts") for seen in fault.evidence):
-            return Excuse(
-                Cause.DID_NOT_SERVE,
-                (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),
-            )
+    if nodes:
+        for fault in facts.faults:
+            if any(seen.get("outcome", {}).get("lasts") for seen in fault.evidence):
+                return Excuse(
+                    Cause.DID_NOT_SERVE,
+                    (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),
+                )
     for harm in harms(facts):
         if harm.condition is Condition.IN_DOUBT and (harm.node in nodes or not nodes):
             return Excuse(Cause.DID_NOT_SERVE, f"a request may have removed {harm.node} from the cluster")

@@ -91,18 +91,19 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
         # Some programs try at each start, in a child, which instructions the processor has.
         probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
         for life in node.lives:
-            for child in life.child_crashes if node.name not in crashed else ():
-                exit_of_child = replace(life, status=child.status, log=child.log)
-                if not child.was_up and child.status in probes and "SIGILL" in child.status:
-                    rulings.allowed[f"{node.name} lost a child process while it started"].append(
-                        exit_of_child
-                    )
-                elif not is_fatal_signal(child.status, child.log):
-                    rulings.allowed[f"{node.name} had a child process that aborted"].append(exit_of_child)
-                elif node.name not in crashed:
-                    crashed.add(node.name)
-                    how = "had a child process that crashed"
-                    rulings.objections.append(crash(node.name, child.status, child.log, child.time, how))
+            if node.name not in crashed:
+                for child in life.child_crashes:
+                    exit_of_child = replace(life, status=child.status, log=child.log)
+                    if not child.was_up and child.status in probes and "SIGILL" in child.status:
+                        rulings.allowed[f"{node.name} lost a child process while it started"].append(
+                            exit_of_child
+                        )
+                    elif not is_fatal_signal(child.status, child.log):
+                        rulings.allowed[f"{node.name} had a child process that aborted"].append(exit_of_child)
+                    elif node.name not in crashed:
+                        crashed.add(node.name)
+                        how = "had a child process that crashed"
+                        rulings.objections.append(crash(node.name, child.status, child.log, child.time, how))
 
 
 def crashes(facts: Facts) -> list[NodeExited]:
@@ -236,7 +237,8 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
 def _staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
     if not node.is_server or not node.lives or node.is_down or node.has_finished:
         return None
-    current, patience = node.lives[-1], facts.patience_with(node.name)
+    current = node.lives[-1]
+    patience = facts.patience_with(node.name)
     if current.started <= 0 and current.ended is None and node.up_when != "running":
         return None  # it was ready when the run began, and nothing has happened to it
     exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]

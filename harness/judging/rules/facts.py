@@ -138,7 +138,8 @@ class Facts:
             for fault in self.faults
             if (start := self.injection_of(fault)) is not None
         )
-        spans, quiet_since = [], 0
+        spans = []
+        quiet_since = 0
         for start, end in [*faulty, Span(self.now, self.now)]:
             if start >= quiet_since:
                 spans.append(Span(quiet_since, start))

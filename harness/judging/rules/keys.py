@@ -109,9 +109,11 @@ def _objections(
         return  # an adapter may raise for what is absent. But a store that took new keys has to take this one
     if written and first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
         return  # as above
-    kind, verb = "UNREADABLE", "read"
+    kind = "UNREADABLE"
+    verb = "read"
     if first.kind in CHANGES:
-        kind, verb = "UNWRITABLE", f"changed by {first.f}" if first.f in ("cas", "append") else "written"
+        kind = "UNWRITABLE"
+        verb = f"changed by {first.f}" if first.f in ("cas", "append") else "written"
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
@@ -166,7 +168,8 @@ def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
 def final_reads_answered(facts: Facts) -> list[Gate]:
     """Check that every key was read at the end, and that every node which serves answered a final read."""
     observed: dict[str, Any] = {}
-    ending, held = facts.ending, True
+    ending = facts.ending
+    held = True
     owing = set(facts.must_converge)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
     if ending is not None and ending.healed is not None and owes_service(facts):
@@ -174,7 +177,8 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
         if ending.read_back is not None:
             reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
             keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in CHANGES)
-            observed, held = {"keys": len(keys), "of": ending.keys}, len(keys) >= ending.keys
+            observed = {"keys": len(keys), "of": ending.keys}
+            held = len(keys) >= ending.keys
     missing = sorted(owing - {attempt.node for attempt in finals if attempt.status == "ok"})
     if owing and not observed:
         observed = {"answered": len(owing) - len(missing), "of": len(owing)}

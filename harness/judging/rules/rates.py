@@ -137,22 +137,23 @@ def spans_with_a_rise(facts: Facts) -> list[OwedSpan]:
 def remarks_on_excused_failures(facts: Facts) -> list[str]:
     """Account for the failures in the spans in which service was owed, of a run that passes all the same."""
     reasons: Counter[str] = Counter()
-    for span in owed_spans(facts) if owes_service(facts) else ():
-        window = Span(span.start, span.end)
-        if not has_failures(facts, window, span.nodes):
-            continue
-        counted = {id(attempt) for attempt in counted_in(facts, window, span.nodes)}
-        for node in span.nodes & facts.attempts.by_node.keys():
-            back = back_at(facts, node, window)
-            for attempt in facts.attempts.by_node[node].within(span.start, span.end):
-                if attempt.served:
-                    continue
-                if id(attempt) in counted:
-                    reasons["came at no higher rate than before the faults"] += 1
-                elif attempt.invoked < back < FOREVER:
-                    reasons["went to a node that was slow to come back"] += 1
-                else:
-                    reasons["went to a node that seems to be a standby, since others served"] += 1
+    if owes_service(facts):
+        for span in owed_spans(facts):
+            window = Span(span.start, span.end)
+            if not has_failures(facts, window, span.nodes):
+                continue
+            counted = {id(attempt) for attempt in counted_in(facts, window, span.nodes)}
+            for node in span.nodes & facts.attempts.by_node.keys():
+                back = back_at(facts, node, window)
+                for attempt in facts.attempts.by_node[node].within(span.start, span.end):
+                    if attempt.served:
+                        continue
+                    if id(attempt) in counted:
+                        reasons["came at no higher rate than before the faults"] += 1
+                    elif attempt.invoked < back < FOREVER:
+                        reasons["went to a node that was slow to come back"] += 1
+                    else:
+                        reasons["went to a node that seems to be a standby, since others served"] += 1
     if not reasons:
         return []
     parts = "; ".join(f"{count:,} {reason}" for reason, count in reasons.most_common())
@@ -209,7 +210,8 @@ def _recent(attempts: Sequence[Attempt], span: OwedSpan) -> list[Attempt]:
     They are those of the later half of the time since the change, the last ones of each node, and the last
     ones of each kind of operation through each node since service has been owed.
     """
-    by_node, owed_by_kind = defaultdict(list), defaultdict(list)
+    by_node = defaultdict(list)
+    owed_by_kind = defaultdict(list)
     for attempt in attempts:
         if attempt.served or attempt.node in by_node:
             by_node[attempt.node].append(attempt)
@@ -271,7 +273,8 @@ def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
         or (spans := len(_judged_spans(facts))) <= FEW_SPANS
     ):
         return False
-    shares, own = _shares_while_owed(facts), rise.share
+    shares = _shares_while_owed(facts)
+    own = rise.share
     groups = {(attempt.node, attempt.kind) for attempt in rise.attempts}
     whole = sum((shares[group] for group in groups), Share(0, 0))
     failed_elsewhere = max(0, whole.failed - own.failed)

@@ -101,7 +101,9 @@ def _overlapped(attempts: Track, *, but_last_reads: bool) -> Gate:
     `but_last_reads` leaves out the reads after the last change, which overlap however idle the run was.
     """
     changes = [attempt.ended for attempt in attempts if but_last_reads and attempt.kind not in READS]
-    overlapping, latest, last_change = 0, -1, max(changes, default=FOREVER)
+    overlapping = 0
+    latest = -1
+    last_change = max(changes, default=FOREVER)
     for attempt in attempts:
         overlapping += attempt.position < latest and attempt.invoked <= last_change
         latest = max(latest, attempt.completion)

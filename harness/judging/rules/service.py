@@ -99,9 +99,11 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
     tracks = running_tracks(facts, kind)
     if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
         return None  # an operation that never worked points to the adapter, not to a failed recovery
-    serving, refusing = set(), {}
+    serving = set()
+    refusing = {}
     for node, track in sorted(tracks.items()):
-        refusals, last = track.last_refusals(*quiet), track.last_served(quiet.end)
+        refusals = track.last_refusals(*quiet)
+        last = track.last_served(quiet.end)
         is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
         if last is not None and last.invoked >= since and (is_hiccup or not refusals):
             serving.add(node)
@@ -157,7 +159,8 @@ def serving_at_once(facts: Facts, kind: str) -> int:
 
 def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
     """Return how many nodes were seen to serve at the same time, within one of some spans."""
-    tracks, most = list(tracks), 0
+    tracks = list(tracks)
+    most = 0
     for span in spans:
         if most == len(tracks):
             break

@@ -43,7 +43,8 @@ def judge_stalls(facts: Facts) -> Iterator[Doubt]:
 
 
 def _stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) -> Iterator[Doubt]:
-    tracks, least = facts.tracks[kind], max(facts.recovery, SETTLE)
+    tracks = facts.tracks[kind]
+    least = max(facts.recovery, SETTLE)
     answers = sorted(each.ended for track in tracks.values() for each in track.within(*span) if each.served)
     for start, end in pairwise([*answers, span.end]):
         if end - start < least:

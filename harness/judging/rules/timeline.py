@@ -74,7 +74,8 @@ def _owed_spans(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list
     records += absences(facts, with_restarts=True)
     times = {time for record in records for time in (record.began, record.ended, record.cleared)}
     changes = sorted(time for time in {since, *times} if time is not None and since <= time < end)
-    serving, spans = Serving(facts.members, facts.system), []
+    serving = Serving(facts.members, facts.system)
+    spans = []
     tolerated = facts.system.tolerated() if records else ()
     of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
     for (changed, stop), on in zip(pairwise([*changes, end]), _active(records, changes), strict=True):
@@ -141,7 +142,8 @@ def stretches(
     for record in records:
         times.update(t for t in (record.began, record.ended, record.cleared) if t is not None and t < end)
     serving = Serving(members, system)
-    result, for_safety_only = [], implied_weather(system)
+    result = []
+    for_safety_only = implied_weather(system)
     changes = sorted(times)
     for (start, stop), on in zip(pairwise(changes), _active(records, changes[:-1]), strict=True):
         claimed = bool(serving.sets(disturbed_by(on, start), certain=False))

@@ -92,15 +92,19 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         raise UsageError(
             f"{directory.path} has no violation of the kind {kind!r}; it has {', '.join(kinds)}."
         )
-    kind, run = kind or nearest(verdict["violations"])["kind"], directory
+    kind = kind or nearest(verdict["violations"])["kind"]
+    run = directory
     for example in map(RunDirectory, shrunk_runs(directory.path)):
         smaller = kept_verdict(example)
         if any(found["kind"] == kind for found in smaller["violations"]) and _is_shrunk_for(example, kind):
-            run, verdict = example, smaller
+            run = example
+            verdict = smaller
     violation = next(found for found in verdict["violations"] if found["kind"] == kind)
-    record, system = stored_record(run), system_name(directory, stored_record(directory))
+    record = stored_record(run)
+    system = system_name(directory, stored_record(directory))
     record = replace(record, spec=with_copies(record.spec, record.code, ADAPTER))
-    starts, shrunk = _starts(run, record), {}
+    starts = _starts(run, record)
+    shrunk = {}
     if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
         shrunk = read_shrunk(run).get(kind, {})
     with writing(target):
@@ -350,7 +354,8 @@ def _write_script(node: str, start: Mapping[str, Any], folder: Path, *, has_peer
             continue  # those of the data folder are in its archive
         (folder / relative).parent.mkdir(parents=True, exist_ok=True)
         (folder / relative).write_text(content, encoding="utf-8")
-        name, parent = shlex.quote(str(relative)), shlex.quote(str(relative.parent))
+        name = shlex.quote(str(relative))
+        parent = shlex.quote(str(relative.parent))
         lines.append(
             f'mkdir -p "$work"/{parent}\n'
             f'sed "s|{WORK}|$work|g;s|{HERE}|$here|g" "$here"/{name} >"$work"/{name}\n'

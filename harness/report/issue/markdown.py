@@ -130,7 +130,8 @@ def _logs(material: Material) -> Iterator[str]:
 
 def title(material: Material, witness: WitnessView) -> str:
     """Name the symptom and what brings it about."""
-    evidence, context = material.violation.get("evidence", {}), material.verdict.get("context") or {}
+    evidence = material.violation.get("evidence", {})
+    context = material.verdict.get("context") or {}
     symptom = evidence.get("cause") or {
         "LIVE": "never serves again",
         "UNREADABLE": "a key can't be read any more",
@@ -164,7 +165,8 @@ def _wrong_answer(witness: WitnessView, evidence: Mapping[str, Any]) -> str:
 
 
 def _configuration(material: Material) -> Iterator[str]:
-    record, spec = material.record, material.record.spec
+    record = material.record
+    spec = material.record.spec
     programs = record.outcome.programs if record.outcome else ()
     versions = [
         f"Version: {code(program.version or 'version not known')} "
@@ -293,13 +295,17 @@ def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
             "They never retry. The adapter has a short method for each request."
         )
     if LOAD in spec.settings:
-        load, finals = [f"Run {code(spec.settings[LOAD])} again and again."], []
+        load = [f"Run {code(spec.settings[LOAD])} again and again."]
+        finals = []
     elif COMPOSE in spec.settings and not material.record.code:
-        load, finals = ["Run its test commands, or else its health checks, again and again."], []
+        load = ["Run its test commands, or else its health checks, again and again."]
+        finals = []
     if race := race_of(context):
-        load, faults = [], [text(step) for step in trial_steps(race.trial)]
+        load = []
+        faults = [text(step) for step in trial_steps(race.trial)]
     elif spec.plan.trials:
-        load, faults = [], ["Carry out the trials of `plan.json`, one after another."]
+        load = []
+        faults = ["Carry out the trials of `plan.json`, one after another."]
     steps = [
         f"{first},{' form the cluster,' * bool(material.forming)} and wait until requests are served.",
         *load,

@@ -120,7 +120,8 @@ def _sentence(record: FaultRecord, fault_context: Mapping[str, Any]) -> str:
     moment = ""
     if point := point_of(record):
         call, _, path = point["effect"].partition(" ")
-        phase, during = point["where"].get("phase", "before"), point["where"].get("recovery")
+        phase = point["where"].get("phase", "before")
+        during = point["where"].get("recovery")
         moment = (
             f" just {phase} its {CALLS.get(call, f'{call} of')} `{path}`{' during start-up' * bool(during)},"
         )

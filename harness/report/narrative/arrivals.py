@@ -44,14 +44,16 @@ class Arrival(NamedTuple):
 
 def arrival_sentences(events: RunEvents) -> list[Sentence]:
     """Report the arrivals that are late, stale or duplicates; those of one node and instant share a line."""
-    messages, marks = between_nodes(events), Marks(events)
+    messages = between_nodes(events)
+    marks = Marks(events)
     longest_usual = _longest_usual_delay(messages)
     reactions = _reactions(events)
     together: dict[tuple[int, str, int | None], list[Arrival]] = {}
     told_stale: set[str] = set()
     for message in messages:
         for copy, time in enumerate(message.arrivals):
-            is_late, mark = time - message.sent > longest_usual, marks.of(message, copy)
+            is_late = time - message.sent > longest_usual
+            mark = marks.of(message, copy)
             is_acted_on = bool(mark) and (message.destination, _order(message, time)) in reactions
             if is_late or copy or is_acted_on or (mark and message.type not in told_stale):
                 told_stale.update([message.type] if mark else [])
@@ -159,7 +161,8 @@ class Marks:
             rises = self._rises.get(_Epoch.of(node, field, message.body), ())
             rise = next((each for each in reversed(rises) if each.order < arrived), None)
             if rise is not None and _is_lower(message.body[field], rise.value):
-                old, reached = say_value(message.body[field]), say_value(rise.value)
+                old = say_value(message.body[field])
+                reached = say_value(rise.value)
                 if any(each.node == node and rise.order < each.order < arrived for each in self._restarts):
                     return f"stale: it has {field} {old}, but {node} had reached {reached} before its restart"
                 return f"stale: it has {field} {old}, but {node} has reached {reached}"

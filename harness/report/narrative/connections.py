@@ -48,4 +48,5 @@ def _deliver_in_order(stream: dict[int, list[Message]]) -> None:
             first.arrivals = []
         else:
             first.ended, first.ended_order = latest
-            first.arrivals, first.lost = [first.ended], ""
+            first.arrivals = [first.ended]
+            first.lost = ""

@@ -217,7 +217,8 @@ def _messages(entries: Iterable[TraceEntry]) -> list[Message]:
             message.lost = str(each.fields)
         else:
             continue
-        message.ended, message.ended_order = each.time, order
+        message.ended = each.time
+        message.ended_order = order
     return as_delivered(messages.values())
 
 
@@ -237,7 +238,8 @@ def _operations(
         if line["type"] != "invoke":
             ends[line["process"]] = line
             continue
-        end, client = ends.pop(line["process"], {}), f"c{line['process']}"
+        end = ends.pop(line["process"], {})
+        client = f"c{line['process']}"
         operations.append(
             ToldOperation(
                 position=position,

@@ -191,7 +191,8 @@ def _laid_out(sentences: Sequence[Sentence], kept: set[int], width: int) -> list
         mark = ">>" if sentence.rank == CITED else "  "
         head = f"{'' if time == shown else time:>{TIME_COLUMNS - 1}} {mark} "
         lines += _wrapped(sentence.text, width, head)
-        before, shown = sentence.time, time
+        before = sentence.time
+        shown = time
     counted = _counted(left_out)
     if counted:
         lines += _wrapped(f"after that: {counted}", width, GAP_MARK)

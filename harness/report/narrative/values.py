@@ -43,7 +43,8 @@ def in_full(value: Any) -> str:
 
 def say_value(value: Any, longest: int = 60) -> str:
     """Return a value as JSON of about that length."""
-    text, story = in_full(value), _STORY.get()
+    text = in_full(value)
+    story = _STORY.get()
     short = text if len(text) < longest + MIN_SAVED_CHARS else shorten(text, longest)
     if story is None or short == text:
         return short
@@ -78,7 +79,8 @@ def _labels(texts: list[str]) -> Iterator[tuple[str, str]]:
 
 
 def _around(text: str, place: int) -> str:
-    start, end = max(0, place - CHARS_BEFORE), place + CHARS_AFTER
+    start = max(0, place - CHARS_BEFORE)
+    end = place + CHARS_AFTER
     head = text[:start] if start <= CHARS_AT_ENDS + 1 else f"{text[:CHARS_AT_ENDS]}…"
     tail = text[end:] if len(text) - end <= CHARS_AT_ENDS + 1 else f"…{text[-CHARS_AT_ENDS:]}"
     return head + text[start:end] + tail

@@ -159,7 +159,8 @@ def _heading(
     for kind, colour, dashes in [*((kind, colour, None) for kind, colour in colours.items()), *ARROW_LEGEND]:
         wide = SMALL_FONT_PIXELS * len(kind) + 40
         if x + wide > width:
-            x, y = MARGIN, y + HEADING_LINE_PIXELS
+            x = MARGIN
+            y = y + HEADING_LINE_PIXELS
         parts.append(line(x, y - 4, x + 18, y - 4, stroke=colour, stroke_width=2, stroke_dasharray=dashes))
         parts.append(text(kind, x + 23, y))
         x += wide

@@ -106,7 +106,8 @@ def draw_bands(sheet: Sheet, spans: Iterable[FaultSpan], end: int) -> list[str]:
         words = fault_in_words(span, sheet.nodes)
         if not words:
             continue
-        top, bottom = sheet.scale.y(span.begin), sheet.scale.y(min(span.end or end, end))
+        top = sheet.scale.y(span.begin)
+        bottom = sheet.scale.y(min(span.end or end, end))
         tall = max(2.0, bottom - top)
         inner = [rect(left, top, right - left, tall, "band")]
         inner += [
@@ -123,7 +124,8 @@ def draw_bands(sheet: Sheet, spans: Iterable[FaultSpan], end: int) -> list[str]:
 def draw_node_events(sheet: Sheet, node_events: Sequence[NodeEvent], end: int) -> list[str]:
     """Draw the lines of nodes, with gaps where they were down, and those of clients."""
     parts = []
-    top, bottom = sheet.scale.y(0), sheet.scale.y(end) + 8
+    top = sheet.scale.y(0)
+    bottom = sheet.scale.y(end) + 8
     for name, x in sheet.columns.items():
         if name not in sheet.nodes:
             parts.append(line(x, top, x, bottom, class_="line", stroke_dasharray="1 3"))
@@ -153,7 +155,8 @@ def _between(
 
 
 def _node_event(sheet: Sheet, node_event: NodeEvent) -> str:
-    x, y = sheet.columns[node_event.node], sheet.scale.y(node_event.time)
+    x = sheet.columns[node_event.node]
+    y = sheet.scale.y(node_event.time)
     parts = []
     if node_event.kind in STOPS:
         parts.append(_cross(x, y, 6))
@@ -168,7 +171,10 @@ def _node_event(sheet: Sheet, node_event: NodeEvent) -> str:
 
 
 def _cross(x: float, y: float, size: float) -> str:
-    left, right, top, bottom = x - size, x + size, y - size, y + size
+    left = x - size
+    right = x + size
+    top = y - size
+    bottom = y + size
     d = f"M {left:.1f} {top:.1f} L {right:.1f} {bottom:.1f} M {right:.1f} {top:.1f} L {left:.1f} {bottom:.1f}"
     return element("path", d=d, class_="bad-line", stroke_width=2, fill="none")
 
@@ -193,7 +199,8 @@ def draw_arrows(sheet: Sheet, arrows: Iterable[Arrow]) -> list[str]:
 
 
 def _paths(sheet: Sheet, message: Message, colour: str) -> list[str]:
-    x1, y1 = sheet.columns[message.source], sheet.scale.y(message.sent)
+    x1 = sheet.columns[message.source]
+    y1 = sheet.scale.y(message.sent)
     x2 = sheet.columns[message.destination]
     if x1 == x2:
         return [element("path", d=f"M {x1:.1f} {y1:.1f} q 22 4 0 10", stroke=colour, fill="none")]
@@ -204,7 +211,8 @@ def _paths(sheet: Sheet, message: Message, colour: str) -> list[str]:
     if message.lost and not message.arrivals:
         y2 = max(sheet.scale.y(message.ended), y1 + 8)
         share = REFUSED_AT if message.lost in ("down", "refused") else LOST_AT
-        x2, y2 = x1 + (x2 - x1) * share, y1 + (y2 - y1) * share
+        x2 = x1 + (x2 - x1) * share
+        y2 = y1 + (y2 - y1) * share
         parts.append(line(x1, y1, x2, y2, stroke=colour, stroke_width=1.2, stroke_dasharray="4 2"))
         parts.append(_cross(x2, y2, 3.5))
     elif not message.arrivals:
@@ -214,9 +222,12 @@ def _paths(sheet: Sheet, message: Message, colour: str) -> list[str]:
 
 def _arrow(x1: float, y1: float, x2: float, y2: float, colour: str, *, dashed: bool) -> str:
     length = hypot(x2 - x1, y2 - y1) or 1.0
-    along, down = (x2 - x1) / length, (y2 - y1) / length
-    base_x, base_y = x2 - ARROWHEAD_PIXELS * along, y2 - ARROWHEAD_PIXELS * down
-    across_x, across_y = -down * ARROWHEAD_PIXELS / 2.2, along * ARROWHEAD_PIXELS / 2.2
+    along = (x2 - x1) / length
+    down = (y2 - y1) / length
+    base_x = x2 - ARROWHEAD_PIXELS * along
+    base_y = y2 - ARROWHEAD_PIXELS * down
+    across_x = -down * ARROWHEAD_PIXELS / 2.2
+    across_y = along * ARROWHEAD_PIXELS / 2.2
     head = (
         f"{x2:.1f},{y2:.1f} {base_x + across_x:.1f},{base_y + across_y:.1f} "
         f"{base_x - across_x:.1f},{base_y - across_y:.1f}"
@@ -263,9 +274,11 @@ def draw_operations(sheet: Sheet, operations: Iterable[ToldOperation], end: int)
     """Draw each operation as a bar on its client's line, with its request and result beside it."""
     parts = []
     for each in operations:
-        x, top = sheet.columns[each.client], sheet.scale.y(each.begin)
+        x = sheet.columns[each.client]
+        top = sheet.scale.y(each.begin)
         bottom = sheet.scale.y(end if each.end is None else min(each.end, end))
-        style, opacity = f"{each.status}{' cited' if each.cited else ''}", 0.5 if each.end is None else 0.9
+        style = f"{each.status}{' cited' if each.cited else ''}"
+        opacity = 0.5 if each.end is None else 0.9
         bar = rect(
             x - BAR_WIDTH / 2, top, BAR_WIDTH, max(3.0, bottom - top), style, rx=2, fill_opacity=opacity
         )
@@ -283,7 +296,8 @@ def draw_notes(sheet: Sheet, notes: Iterable[tuple[Noted, str]]) -> list[str]:
     """Draw notes as dots on the lines of their nodes."""
     parts = []
     for note, words in notes:
-        x, y = sheet.columns[note.node], sheet.scale.y(note.time)
+        x = sheet.columns[note.node]
+        y = sheet.scale.y(note.time)
         dot = element("circle", cx=x, cy=y, r=4 if note.cited else 3, class_="bad" if note.cited else "dot")
         label = sheet.caption(words, sheet.spacing, x + 7, y, cited=note.cited)
         fields = shorten(json.dumps(note.fields, ensure_ascii=False, default=str), MAX_BODY_CHARS)

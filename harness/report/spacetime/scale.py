@@ -88,7 +88,9 @@ class Places:
     ) -> float | None:
         """Take the first free place at one of these distances from `y`, and return its height."""
         for shift in tries:
-            top, bottom, right = y + shift, y + shift + lines * self.LINE, left + width
+            top = y + shift
+            bottom = y + shift + lines * self.LINE
+            right = left + width
             rows = [self._taken[row] for row in range(int(top // self.LINE), int(bottom // self.LINE) + 1)]
             if all(
                 x2 <= left or right <= x1 or y2 <= top or bottom <= y1

@@ -68,9 +68,12 @@ def choose(events: RunEvents, *, close: bool = False) -> Choice:
     cited = events.cited_times
     end = min(events.end, cited[-1] + SHOWN_AFTER_NS) if cited else events.end
 
-    most_messages, most_operations, most_notes = MAX_MESSAGES, MAX_OPERATIONS, MAX_NOTES
+    most_messages = MAX_MESSAGES
+    most_operations = MAX_OPERATIONS
+    most_notes = MAX_NOTES
     if close:
-        most_messages, most_notes = CLOSE_MESSAGES, CLOSE_NOTES
+        most_messages = CLOSE_MESSAGES
+        most_notes = CLOSE_NOTES
         most_operations = min(CLOSE_OPERATIONS, sum(operation.cited for operation in events.operations))
         cited = cited or [end]
     distance = partial(seconds_to_nearest, times=cited)

@@ -89,7 +89,8 @@ def prefix_of(
     proof: Mapping[str, Any] | None,
 ) -> PrefixView | None:
     """Return the longest valid prefix before a violation of linearizability, if there is one to show."""
-    evidence, model = violation.get("evidence") or {}, _model(verdict)
+    evidence = violation.get("evidence") or {}
+    model = _model(verdict)
     cut = evidence.get("furthest") or evidence.get("cut")
     stuck = cut["stuck"] if cut else evidence.get("stuck")
     if violation.get("kind") != "LIN" or stuck is None or "anomaly" in evidence or not history:
@@ -139,11 +140,14 @@ def anomalies_of(verdict: Mapping[str, Any], history: History, seconds: float = 
     ]
     if not found:
         return None
-    holds, level, model = found[0]["holds"], verdict["checks"][0]["checker"], _model(verdict)
+    holds = found[0]["holds"]
+    level = verdict["checks"][0]["checker"]
+    model = _model(verdict)
     counts: Counter[str] = Counter()
     further: list[Mapping[str, Any]] = []
     totals = Counter[str]({evidence["anomaly"]: evidence.get("times", 1) for evidence in found})
-    budget, forgotten = Budget(seconds), set[int]()
+    budget = Budget(seconds)
+    forgotten = set[int]()
     for _ in range(MAX_ROUNDS):
         fresh = set[int]()
         for each in found:
@@ -178,10 +182,12 @@ def _named(counts: Counter[str]) -> list[tuple[str, int]]:
 
 
 def _without_reads(history: History, indices: Collection[int]) -> History:
-    status, results = array("q", history.status), list(history.results)
+    status = array("q", history.status)
+    results = list(history.results)
     for index in indices:
         if status[index] == OK:
-            status[index], results[index] = INFO, None
+            status[index] = INFO
+            results[index] = None
     versions = {index: each for index, each in history.versions.items() if index not in indices}
     return replace(history, status=status, results=results, versions=versions)
 
@@ -202,7 +208,8 @@ def lost_rows(violations: Sequence[Mapping[str, Any]], history: History) -> tupl
     for evidence in (each.get("evidence") or {} for each in violations):
         if isinstance(evidence.get("lost"), list) and evidence.get("stuck") is not None:
             read = _at(history, evidence["stuck"])
-            key, lost = history.key[read.index], set(map(freeze, evidence["lost"]))
+            key = history.key[read.index]
+            lost = set(map(freeze, evidence["lost"]))
             for each in _final_reads(history, read):
                 for element in lost.difference(map(freeze, each.result) if each.index != read.index else ()):
                     lacking.setdefault((key, element), []).append(each)

@@ -138,7 +138,9 @@ def _lines(
 
 
 def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
-    operation, width, x = box.operation, box.right - box.left, box.left + PADDING
+    operation = box.operation
+    width = box.right - box.left
+    x = box.left + PADDING
     height = box.bottom - box.top
     parts = [
         rect(box.left, box.top, width, height, "box", rx=5),
@@ -161,18 +163,22 @@ def _arrow(
     name: str,
 ) -> str:
     source, target = boxes[edge.source], boxes[edge.target]
-    y1, y2 = source.y_of(steps[0]), target.y_of(steps[1])
+    y1 = source.y_of(steps[0])
+    y2 = target.y_of(steps[1])
     if source.top != target.top:  # a turn of the ring: down at its right, or up at its left
         down = source.top < target.top
         x1, x2 = (source.right, target.right) if down else (source.left, target.left)
-        x, y = x2 + (TURN_WIDTH if down else -TURN_WIDTH) * 0.8, (y1 + y2) / 2
+        x = x2 + (TURN_WIDTH if down else -TURN_WIDTH) * 0.8
+        y = (y1 + y2) / 2
         path = f"M{x1:.1f} {y1:.1f} H{x:.1f} V{y2:.1f} H{x2:.1f}"
     elif source.top > MARGIN or source.left < target.left:
         x1, x2 = (source.left, target.right) if source.top > MARGIN else (source.right, target.left)
-        x, y = (x1 + x2) / 2, (y1 + y2) / 2
+        x = (x1 + x2) / 2
+        y = (y1 + y2) / 2
         path = f"M{x1:.1f} {y1:.1f} C{x:.1f} {y1:.1f} {x:.1f} {y2:.1f} {x2:.1f} {y2:.1f}"
     else:  # the last edge of a single row returns below it
-        x, y = (source.right + target.left) / 2, bottom + 2 * PADDING
+        x = (source.right + target.left) / 2
+        y = bottom + 2 * PADDING
         around = f"h{TURN_WIDTH / 2:.0f} V{y:.1f} H{target.left - TURN_WIDTH * 0.7:.1f} V{y2:.1f}"
         path = f"M{source.right:.1f} {y1:.1f} {around} H{target.left:.1f}"
     return group([arrow(path, name, "edge along"), badge(edge.why, x, y)], title=edge.text)

@@ -29,7 +29,8 @@ def render_graphml(verdict: Mapping[str, Any]) -> str | None:
         for source, target, edge in graph.edges(data=True):
             whole.add_edge(f"v{number}_{source}", f"v{number}_{target}", **edge)
     for number, violation in enumerate(verdict["violations"] if verdict.get("method") == "graph" else ()):
-        orders, prefix = orders_graph(violation), f"orders{number}"
+        orders = orders_graph(violation)
+        prefix = f"orders{number}"
         for node, fields in orders.nodes(data=True):
             whole.add_node(f"{prefix}_{node}", **fields)
         for source, target, edge in orders.edges(data=True):

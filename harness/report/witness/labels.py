@@ -74,7 +74,9 @@ def label_of(
 
 
 def _arguments(operation: Mapping[str, Any], mentioned: Collection[str], elements: Sequence[Any]) -> str:  # noqa: PLR0911 - one return a shape
-    f, value, result = operation.get("f"), operation.get("value"), operation.get("result")
+    f = operation.get("f")
+    value = operation.get("value")
+    result = operation.get("result")
     returned = operation.get("status") == "ok"
 
     def text(each: Any) -> str:

@@ -41,7 +41,8 @@ class _Bar(NamedTuple):
 
 def draw_bars(witness: WitnessView, name: str) -> str:
     """Return the picture of a witness's operations; `name` makes its ids unique in a page."""
-    operations, faults = witness.operations, witness.closest_faults[:MAX_FAULTS]
+    operations = witness.operations
+    faults = witness.closest_faults[:MAX_FAULTS]
     captions = [each.caption for each in operations]
     left = 3 * MARGIN + max(map(len, captions)) * MONOSPACE_PIXELS
     columns = columns_of(operations)
@@ -55,7 +56,8 @@ def draw_bars(witness: WitnessView, name: str) -> str:
         )
     right = max(each.end for each in bars.values()) + (len(witness.cycle) + 1) * EVENT_GAP
     height = MARGIN * 2 + len(faults) * FAULT_ROW_HEIGHT + (len(bars) - 1) * ROW_HEIGHT + BAR_HEIGHT
-    parts, width = [], right
+    parts = []
+    width = right
     for row, fault in enumerate(sorted(faults, key=lambda each: each.began)):
         begin = _x_of(fault.began, operations, x, right)
         end = right if fault.ended is None else _x_of(fault.ended, operations, x, right)
@@ -89,7 +91,8 @@ def _x_of(time: float, operations: Sequence[WitnessEvent], x: Mapping[int, float
 
 
 def _draw(bar: _Bar, kind: str) -> str:
-    operation, width = bar.operation, bar.right - bar.left
+    operation = bar.operation
+    width = bar.right - bar.left
     parts = [
         rect(bar.left, bar.top, width, BAR_HEIGHT, f"bar {kind}", rx=5),
         text(operation.label, bar.left + width / 2, bar.middle + 4, "label", text_anchor="middle"),
@@ -104,11 +107,13 @@ def _arrows(cycle: Mapping[int, Edge], bars: Mapping[int | None, _Bar], name: st
     for number, edge in cycle.items():
         source, target = bars[edge.source], bars[edge.target]
         if source.top < target.top:
-            corner, kind = source.left + EVENT_GAP / 2, "along"
+            corner = source.left + EVENT_GAP / 2
+            kind = "along"
             path = f"M{corner:.1f} {source.top + BAR_HEIGHT:.1f} V{target.middle:.1f} H{target.left:.1f}"
         else:
             passed = [each.end for each in bars.values() if target.top <= each.top <= source.top]
-            corner, kind = max(passed) + number * EVENT_GAP, "against"
+            corner = max(passed) + number * EVENT_GAP
+            kind = "against"
             path = (
                 f"M{source.end:.1f} {source.middle:.1f} H{corner:.1f} V{target.middle:.1f} H{target.end:.1f}"
             )

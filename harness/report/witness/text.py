@@ -183,24 +183,26 @@ def columns_of(operations: Sequence[WitnessEvent], *, labelled: bool = True) -> 
 
 def _bars(operations: Sequence[WitnessEvent], width: int) -> tuple[dict[int | None, str], bool]:
     """Return the bar of each operation by position, and whether the labels are inside the bars."""
-    for labelled in (True, False) if operations else ():
-        columns = columns_of(operations, labelled=labelled)
-        texts = {each.position: f" {each.label} " if labelled else "" for each in operations}
-        open_ends = [
-            columns[each.position or 0] + len(texts[each.position]) + 6
-            for each in operations
-            if each.complete is None
-        ]
-        end = max([*columns.values(), *open_ends]) + 1
-        if end + (0 if labelled else MIN_LABEL_COLUMNS) <= width:
-            bars = {each.position: _bar(each, texts[each.position], columns, end) for each in operations}
-            return (bars if labelled else {n: bar.ljust(end) + GAP for n, bar in bars.items()}), labelled
+    if operations:
+        for labelled in (True, False):
+            columns = columns_of(operations, labelled=labelled)
+            texts = {each.position: f" {each.label} " if labelled else "" for each in operations}
+            open_ends = [
+                columns[each.position or 0] + len(texts[each.position]) + 6
+                for each in operations
+                if each.complete is None
+            ]
+            end = max([*columns.values(), *open_ends]) + 1
+            if end + (0 if labelled else MIN_LABEL_COLUMNS) <= width:
+                bars = {each.position: _bar(each, texts[each.position], columns, end) for each in operations}
+                return (bars if labelled else {n: bar.ljust(end) + GAP for n, bar in bars.items()}), labelled
     signs = {e.position: ">> " if e.blamed else " ? " if e.complete is None else "   " for e in operations}
     return signs, False
 
 
 def _bar(operation: WitnessEvent, text: str, columns: dict[int, int], end: int) -> str:
-    line, begin = "=" if operation.blamed else "-", columns[operation.position or 0]
+    line = "=" if operation.blamed else "-"
+    begin = columns[operation.position or 0]
     if operation.complete is None:
         return f"{' ' * begin}|{line * 2}{text}".ljust(end - 1, ".") + "?"
     return f"{' ' * begin}|{text:{line}^{columns[operation.complete] - begin - 1}}|"

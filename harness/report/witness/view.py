@@ -167,7 +167,8 @@ class WitnessView(NamedTuple):
 
 def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> WitnessView:
     """Return the view of a violation; `context` is that of its verdict (`judging/context.py`)."""
-    evidence, context = violation.get("evidence") or {}, context or {}
+    evidence = violation.get("evidence") or {}
+    context = context or {}
     summary = printable(str(violation.get("summary")))
     story = [printable(str(each)) for each in evidence.get("explanation", ())]
     edges, cycle = (

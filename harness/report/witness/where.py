@@ -39,7 +39,8 @@ class FaultWindow(NamedTuple):
     def from_json(cls, fault: Mapping[str, Any]) -> FaultWindow:
         """Read an entry of a verdict's `context`."""
         text = f"{fault['fault']} ({fault['effect']})" if fault["effect"] else fault["fault"]
-        name, down = printable(fault["fault"]), fault.get("down", ())
+        name = printable(fault["fault"])
+        down = fault.get("down", ())
         return cls(name, fault["nodes"], printable(text), fault["began"], fault["ended"], down)
 
     def is_on(self, begin: float, end: float) -> bool:
@@ -75,9 +76,11 @@ def where_and_when(
     last = named[0] if named else max(timed, key=_end)
     moment = _end(last)
     if named or last.says or last.position is None:
-        sentence, under = _happened(last), _faults_at(last, events, faults or ())
+        sentence = _happened(last)
+        under = _faults_at(last, events, faults or ())
     else:
-        begin, nodes = min(each.time or 0.0 for each in timed), sorted({each.node for each in timed} - {""})
+        begin = min(each.time or 0.0 for each in timed)
+        nodes = sorted({each.node for each in timed} - {""})
         on = f" on {listed(nodes)}" if nodes else ""
         sentence = f"These operations ran{on} from {clock(begin)} to {clock(moment)}"
         under = _faults_then(begin, moment, nodes, events, faults or ())
@@ -106,7 +109,8 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
     stops = [each for each in faults if event.node in each.down and each.is_on(event.time or 0.0, moment)]
     if not acted or not stops:
         return _faults_then(moment, moment, [event.node], events, faults)
-    stop, others = stops[-1], [each for each in faults if each not in stops]
+    stop = stops[-1]
+    others = [each for each in faults if each not in stops]
     if stop.ended is None or moment - stop.began < stop.ended - moment:
         clause = f"just as {stop.text} began"
     elif moment < stop.ended:  # the node was back before the nemesis knew

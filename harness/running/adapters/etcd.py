@@ -24,7 +24,8 @@ class RunningEtcd(Etcd):
 
     def connect(self, node: ServerNode, timeout: float) -> Any:
         assert node.endpoint is not None
-        endpoint, files = node.endpoint, node.endpoint.options
+        endpoint = node.endpoint
+        files = node.endpoint.options
         endpoint.refuse_options_but(("cacert", "cert", "key"))
         db = etcd3gw.client(
             node.address, node.port, timeout=timeout, api_path="/v3/",

@@ -76,7 +76,8 @@ class RunningMongoDB(MongoDB):
         return Db(database.get_collection(f"{self.guest_prefix}cells", read_concern=concern), client, [])
 
     def inspect_as_guest(self, db: Db, inspection: Inspection) -> None:
-        admin, database = db.own.admin, db.cells.database.name
+        admin = db.own.admin
+        database = db.cells.database.name
 
         def lack_of_connections() -> Answer:
             free = admin.command("serverStatus")["connections"]["available"]

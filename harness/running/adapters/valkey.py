@@ -41,7 +41,8 @@ class Db:
     """One connection. It follows no redirection, which could lead to a server that the user did not name."""
 
     def __init__(self, client: Any, accepted: Collection[str]) -> None:
-        self.client, self._accepted = client, accepted
+        self.client = client
+        self._accepted = accepted
 
     def call(self, *command: Any) -> Any:
         with _refusals():
@@ -63,9 +64,11 @@ class Db:
         """Return whether it is a replica. Any account may send HELLO, but old servers and proxies lack it."""
         try:
             words = self.client.execute_command("HELLO", 2) or ()
-            said, reason = dict(zip(words[::2], words[1::2], strict=False)).get("role"), EMPTY
+            said = dict(zip(words[::2], words[1::2], strict=False)).get("role")
+            reason = EMPTY
         except redis.ResponseError as error:
-            said, reason = None, str(error)
+            said = None
+            reason = str(error)
         if said is None:
             with suppress(redis.ResponseError):
                 said = self.client.info("replication").get("role")

@@ -53,7 +53,8 @@ def drop(ask: Ask, run: Callable[[str], object], tables: Sequence[str]) -> None:
     Raises:
         UndecidedError: a long dump has them locked. To queue for the lock would fail a parallel dump.
     """
-    statement, deadline = f"DROP TABLE IF EXISTS {', '.join(tables)}", time.monotonic() + WAIT_SECONDS
+    statement = f"DROP TABLE IF EXISTS {', '.join(tables)}"
+    deadline = time.monotonic() + WAIT_SECONDS
     while time.monotonic() < deadline:
         dumping = answer_to(lambda: present_if(_count(ask, DUMPS), ""))
         if isinstance(dumping, Absent):

@@ -83,7 +83,8 @@ NEXT_INCARNATION_PROBABILITY = 0.4
 
 def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
     """Return the case, adapted to the kind of its seed."""
-    these, kind = draws(seed, "aim"), kind_of(seed)
+    these = draws(seed, "aim")
+    kind = kind_of(seed)
     if (
         kind == "reconfigured"
         and {"membership", "partition", "kill"} <= space.faults.keys()
@@ -171,7 +172,8 @@ def _listed(value: Any) -> list[Any]:
 
 def _phases(space: Space, these: Draws) -> list[Interference]:
     """Draw how often each phase reaches only a minority. The first reaches a bare majority."""
-    longest, chains = round(these.spread(0.4, 1.2) * SECOND), space.vocabulary.chains()
+    longest = round(these.spread(0.4, 1.2) * SECOND)
+    chains = space.vocabulary.chains()
     if not chains or these.sometimes(0.1):
         return [Interference("minority", _rare(space, these), 0.7, longest=longest)]
     first, *later = these.choice(chains)
@@ -252,7 +254,8 @@ def stale_messages(space: Space, these: Draws, *, copied: bool, crashing: bool) 
         if these.sometimes(0.9)
     ]
     if "partition" in space.faults and these.sometimes(MUTED):
-        share, longest = these.choice([0.3, 0.6]), round(these.spread(0.2, 1.2) * SECOND)
+        share = these.choice([0.3, 0.6])
+        longest = round(these.spread(0.2, 1.2) * SECOND)
         rules += [Interference("mute", each.type, share, longest=longest) for each in rules]
     return rules
 

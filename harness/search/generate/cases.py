@@ -180,14 +180,17 @@ def _duration(shape: Draws, patience: float, *, is_lasting: bool, is_pilot: bool
 
 def _with_load(space: Space, seed: Seed, case: RunSpec, *, is_crowded: bool) -> RunSpec:
     """Draw the clients, their rate and their timeout."""
-    load, workload = draws(seed, "load"), space.workloads[case.workload]
+    load = draws(seed, "load")
+    workload = space.workloads[case.workload]
     # Many clients make a history expensive to check, so only a fifth of the cases have them.
     fewest, most = (2, 6) if load.sometimes(0.8) else (7, CROWD)
     concurrency = load.randint(fewest, most)
     rate = load.spread(10.0, 1.05 * workload.most_operations)
     timeout = load.spread(*TIMEOUTS)
     if is_crowded:
-        concurrency, rate, timeout = CROWD, workload.most_operations, min(TIMEOUTS)
+        concurrency = CROWD
+        rate = workload.most_operations
+        timeout = min(TIMEOUTS)
     return replace(
         case,
         concurrency=concurrency,
@@ -199,7 +202,9 @@ def _with_load(space: Space, seed: Seed, case: RunSpec, *, is_crowded: bool) -> 
 
 def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dict[str, int]:
     """Draw how many members each role has, for a kind of case or (None) for a pilot run."""
-    sizes, larger, growing = space.sizes(), draws(seed, "larger"), space.growing()
+    sizes = space.sizes()
+    larger = draws(seed, "larger")
+    growing = space.growing()
     counts = {
         role: shape.weighted([(size, SIZE_WEIGHTS.get(size, 0.5)) for size in each])
         for role, each in sizes.items()
@@ -275,7 +280,8 @@ def draw_rates(clocks: Draws, names: tuple[str, ...], bound: float) -> dict[str,
     """Draw clock rates: either independently, or one against all others at the largest tolerated drift."""
     if clocks.sometimes(0.5):
         return {name: round(1 + clocks.uniform(-bound, bound), 6) for name in names}
-    odd, drift = clocks.choice(names), clocks.choice([-bound, bound])
+    odd = clocks.choice(names)
+    drift = clocks.choice([-bound, bound])
     return {name: round(1 + (drift if name == odd else -drift), 6) for name in names}
 
 
@@ -298,7 +304,8 @@ def _network(tolerated: Mapping[str, Any], random: Draws) -> Network:
 
 
 def _share(random: Draws, low: float, high: float) -> float:
-    present, share = random.sometimes(0.5), random.spread(low, high)
+    present = random.sometimes(0.5)
+    share = random.spread(low, high)
     return round(share, 4) if present else 0.0
 
 

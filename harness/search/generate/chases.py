@@ -75,7 +75,8 @@ def has_chase(space: Space, seed: int) -> bool:
 
 def draw_chase(space: Space, seed: int) -> RunSpec:
     """Return the case of a seed."""
-    these, system = draws(seed, "chase"), space.described
+    these = draws(seed, "chase")
+    system = space.described
     themes = (MOVES, LATE_ANSWERS, *[MEMBERS] * ("membership" in space.faults))
     theme = these.weighted([(each, each.weight) for each in themes])
     wanted = these.choice(theme.sizes)

@@ -53,7 +53,8 @@ SUCCESSION_SECONDS = (0.4, 0.9)
 
 def extra_cases(space: Space, seed: int) -> list[RunSpec]:
     """Return the extra cases of a seed. Whole programs have none, since they take too long to start."""
-    system, nodes = space.described, [role.node for role in space.described.roles.values()]
+    system = space.described
+    nodes = [role.node for role in space.described.roles.values()]
     is_cluster = sum(max(sizes) for sizes in space.sizes().values()) > 1
     if not is_cluster or space.has_python_programs or space.aimed or any_can(nodes, OWN_PROCESS):
         return []
@@ -76,7 +77,8 @@ def extra_cases(space: Space, seed: int) -> list[RunSpec]:
 
 def _calm_case(space: Space, seed: int, random: Draws) -> RunSpec:
     """Return a case without faults, on the smallest cluster that is more than a pair of nodes."""
-    system, sizes = space.described, space.sizes()
+    system = space.described
+    sizes = space.sizes()
     wanted = MIN_SURVIVABLE_SIZE if len(sizes) == 1 or system.leaders else 2
     counts = {role: min(allowed, key=lambda size: abs(size - wanted)) for role, allowed in sizes.items()}
     return RunSpec(
@@ -128,16 +130,15 @@ def _early_crashes(space: Space, nodes: tuple[str, ...], random: Draws) -> Itera
             continue
         for node, ordinal in product(nodes, range(FIRST_EFFECTS)):
             if random.sometimes(CRASHING_EFFECTS):
-                power, lasts = (
-                    random.choice(crashes) == "power-cut",
-                    round(random.spread(0.001, 0.05) * SECOND),
-                )
+                power = random.choice(crashes) == "power-cut"
+                lasts = round(random.spread(0.001, 0.05) * SECOND)
                 yield CrashPoint(node, f"send {message}", ordinal, power, lasts, random.getrandbits(32))
 
 
 def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     """Keep one node behind the others all the time. What they hold back for it must not pile up."""
-    distant, delay = random.choice(case.names), random.uniform(0.03, 0.15)
+    distant = random.choice(case.names)
+    delay = random.uniform(0.03, 0.15)
     links = {link: delay for link in permutations(case.names, 2) if distant in link}
     variations = space.described.variations
     thresholds = {name: min(variations[name]) for name in log_length.SETTINGS if variations.get(name)}
@@ -150,7 +151,8 @@ def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 def _partial_cut(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     """Let a leader only send or only receive. If the system claims so, the others must go on without it."""
-    leader, lasts = random.choice(sorted(space.described.leaders)), round(SLACK * case.patience, 3)
+    leader = random.choice(sorted(space.described.leaders))
+    lasts = round(SLACK * case.patience, 3)
     how = {"shape": "one-way", "direction": random.choice(["in", "out"])}
     cut = PlannedFault("partition-1", "partition", lasts, SETTLED, target=leader, parameters=how)
     return replace(case, plan=replace(case.plan, duration=round(SETTLED + lasts, 3), faults=(cut,)))
@@ -163,7 +165,8 @@ def _administrators(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     for number in range(1, ADMINISTRATOR_ROUNDS + 1):
         at = round(SETTLED + (number - 1) * 1.5, 3)
         asked_at = round(at + random.uniform(*SUCCESSION_SECONDS), 3)
-        lasts, how = round(random.uniform(0.01, 0.04), 3), {"add_through": "cut-off"}
+        lasts = round(random.uniform(0.01, 0.04), 3)
+        how = {"add_through": "cut-off"}
         faults += [
             PlannedFault(f"partition-{number}", "partition", 1.2, at, None, leader, {"shape": "one-node"}),
             PlannedFault(f"membership-{number}", "membership", lasts, asked_at, None, "one", how),

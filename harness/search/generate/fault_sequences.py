@@ -106,7 +106,8 @@ def play(
             if sequence.bound:
                 recipe = aim(recipe, victims[number % len(victims)])
             faults.append(_entry(recipe, own, len(faults) + 1, at, lasts))
-            began, ended = at, at + lasts
+            began = at
+            ended = at + lasts
             end = max(end, ended)
         start = end + sequence.rest * own.uniform(1 - UNEVEN, 1 + UNEVEN)
     return faults

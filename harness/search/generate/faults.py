@@ -82,7 +82,9 @@ class Recipe(NamedTuple):
 
 def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, patience: float | None) -> Plan:
     """Return the fault plan of a case. If `patience` is given, the faults last longer than it."""
-    these, lasting, nodes = draws(seed, "plan"), patience is not None, cluster.nodes
+    these = draws(seed, "plan")
+    lasting = patience is not None
+    nodes = cluster.nodes
     names = [name for name, fault in space.faults.items() if fault.minimum_nodes <= len(nodes)]
     waiting = these.choice([0.0, 0.2, 0.4, 0.8]) if space.vocabulary.effects else 0.0
     wanted = these.weighted(RECIPES) if names else 0
@@ -95,7 +97,8 @@ def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, pa
     # Faults that block progress often have to be present from startup.
     early = lasting and these.sometimes(0.5)
     # Most faults start at any time. The others follow the previous fault after a random gap.
-    following, gap = these.choice([0.0, 0.2, 0.6]), these.spread(0.002, 0.5)
+    following = these.choice([0.0, 0.2, 0.6])
+    gap = these.spread(0.002, 0.5)
     recovery = round(these.uniform(0.1, 0.3) * space.described.recovery, 3)
     faults: list[PlannedFault] = []
     style = "scattered" if lasting else these.weighted(STYLES)
@@ -129,7 +132,8 @@ def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
     """
     faults = []
     for number, entry in enumerate(plan.faults):
-        fault, own = space.aimed.get(entry.fault), draws(seed, "aim", number)
+        fault = space.aimed.get(entry.fault)
+        own = draws(seed, "aim", number)
         if fault is None:
             faults.append(entry)
             continue
@@ -195,7 +199,8 @@ def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waitin
     """Draw a recipe; with probability `waiting` it waits for effects."""
     name = own.weighted([(each, SHARES.get(space.faults[each].name, 1.0)) for each in names])
     fault = space.faults[name]
-    triggered, wild = own.sometimes(waiting), own.sometimes(0.4)
+    triggered = own.sometimes(waiting)
+    wild = own.sometimes(0.4)
     room = room_of(cluster, own, wild=wild, clock_bound=space.described.clock_bound)
     drawn = fault.draw(own, room)
     when, skips = _trigger(own, space, cluster) if triggered else (None, 0)

@@ -189,7 +189,8 @@ def _handovers(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float
     faults: list[PlannedFault] = []
     while at < LAST_START * duration:
         lasts = random.spread(0.3, 3.0)
-        name, kind = f"handover-{len(faults) + 1}", random.choice(kinds)
+        name = f"handover-{len(faults) + 1}"
+        kind = random.choice(kinds)
         faults.append(PlannedFault(name, kind, round(lasts, 4), round(at, 4), target=gone))
         gone = tuple(node for node in nodes if node not in gone)
         overlap = min(random.spread(*HANDOVER_OVERLAP_SECONDS), lasts / 2)

@@ -28,7 +28,8 @@ ALWAYS = 15.0
 
 def restarts(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
     """Restart nodes quickly, again and again."""
-    whom, way = "all" if these.sometimes(0.15) else _victim(these, cluster), _crash(space, these)
+    whom = "all" if these.sometimes(0.15) else _victim(these, cluster)
+    way = _crash(space, these)
     for number, (at, lasts) in enumerate(_times(these, duration, (0.005, 0.3), these.spread(0.2, 1.2)), 1):
         yield PlannedFault(f"{way}-{number}", way, lasts, at, target=whom)
 
@@ -39,9 +40,11 @@ def crashes(space: Space, these: Draws, cluster: Cluster, duration: float) -> It
     options = [(each, each.runs**2 * each.most**-0.25) for each in space.vocabulary.effects]
     if not options:
         return
-    kinds, way = [these.weighted(options) for _ in range(these.randint(1, 2))], _crash(space, these)
+    kinds = [these.weighted(options) for _ in range(these.randint(1, 2))]
+    way = _crash(space, these)
     how = {"tear": True} if way == "power-cut" and these.sometimes(0.6) else {}
-    everyone, downtime = these.choice([0.0, 0.3, 0.8]), these.choice([(0.005, 0.1), (0.02, 0.5), (0.4, 1.5)])
+    everyone = these.choice([0.0, 0.3, 0.8])
+    downtime = these.choice([(0.005, 0.1), (0.02, 0.5), (0.4, 1.5)])
     for number, (at, lasts) in enumerate(_times(these, duration, downtime, these.spread(0.1, 0.8)), 1):
         kind = these.choice(kinds)
         when = Trigger(kind.effect, {}, "any", after=at, skip=these.ordinal(min(kind.most, 4)))
@@ -71,7 +74,8 @@ def changes(space: Space, these: Draws, cluster: Cluster, duration: float) -> It
 
 def lost_answers(these: Draws, cluster: Cluster, faults: Sequence[PlannedFault]) -> Iterator[PlannedFault]:
     """Drop all replies to clients just before each fault, so that they retry after it."""
-    links, lead = [[node, CLIENTS] for node in cluster.nodes], round(these.spread(0.1, 0.3), 4)
+    links = [[node, CLIENTS] for node in cluster.nodes]
+    lead = round(these.spread(0.1, 0.3), 4)
     for number, fault in enumerate(faults, 1):
         if fault.instant > lead:
             at = round(fault.instant - lead, 4)
@@ -110,7 +114,8 @@ def lasting_change(these: Draws, cluster: Cluster) -> tuple[list[PlannedFault], 
     nodes = these.sample(cluster.nodes, len(cluster.nodes))
     count = these.randint(1, min(3, len(nodes) - 1))
     gone, staying = nodes[:count], nodes[count:]
-    rounds, period = these.randint(2, 4), these.uniform(1.2, 1.8)
+    rounds = these.randint(2, 4)
+    period = these.uniform(1.2, 1.8)
     first = SETTLED + 0.3 * count + 0.5
     duration = first + rounds * period
     faults = [
@@ -119,7 +124,8 @@ def lasting_change(these: Draws, cluster: Cluster) -> tuple[list[PlannedFault], 
         for at in (round(SETTLED + 0.3 * number, 4),)
     ]
     for number in range(rounds):
-        at, order = round(first + number * period, 4), these.sample(staying, len(staying))
+        at = round(first + number * period, 4)
+        order = these.sample(staying, len(staying))
         ours = order[: these.randint(1, max(1, len(order) // 2))]
         groups = [[*gone, *ours], order[len(ours) :]] if len(order) > 1 else [gone, ours]
         restarted = ours[0] if these.sometimes(0.5) else these.choice(nodes)

@@ -69,7 +69,8 @@ def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None
     can_change = {"membership", "partition", "kill"} <= space.faults.keys() and _writes(space)
     if cluster.leaders and can_change and len(cluster.nodes) >= DIVISIBLE:
         scenarios.append((_two_changes, 2.0))
-    script, write = _Script(space, cluster, these), these.weighted(scenarios)
+    script = _Script(space, cluster, these)
+    write = these.weighted(scenarios)
     duration = write(script, these)
     recovery = these.uniform(0.1, 0.3) * space.described.recovery
     faults = sorted(script.faults, key=lambda each: each.instant)
@@ -81,7 +82,9 @@ class _Script:
     """The faults of a scenario, as they are drawn."""
 
     def __init__(self, space: Space, cluster: Cluster, these: Draws) -> None:
-        self.space, self.cluster, self._these = space, cluster, these
+        self.space = space
+        self.cluster = cluster
+        self._these = these
         self.faults: list[PlannedFault] = []
 
     def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
@@ -112,11 +115,14 @@ def _held_up(script: _Script, these: Draws) -> float:
     A partitioned node gets the slowest tolerated clock, so it is the last to notice that its time is up. A
     crashed node may return just as all others fail, so that no peer can report what it missed.
     """
-    cluster, at = script.cluster, SETTLED
+    cluster = script.cluster
+    at = SETTLED
     while at < 6.0:
         role = these.choice(sorted({each.role for each in cluster.members}))
         peers = [each.name for each in cluster.members if each.role == role]
-        node, effect, way = these.choice(peers), script.effect(peers), script.way()
+        node = these.choice(peers)
+        effect = script.effect(peers)
+        way = script.way()
         lasts = these.uniform(0.8, 3.2)
         start = Trigger(effect, {}, node, after=round(at, 4)) if effect else at
         if way == "partition":
@@ -141,7 +147,8 @@ def _writes(space: Space) -> list[tuple[str, float]]:
 
 def _short_reigns(script: _Script, these: Draws) -> float:
     """Kill several leaders in a row, each with a record that it alone has; return how long that may take."""
-    leader, effect = these.choice(script.cluster.leaders), these.weighted(_writes(script.space))
+    leader = these.choice(script.cluster.leaders)
+    effect = these.weighted(_writes(script.space))
     for _ in range(these.randint(4, 10)):
         script.add("kill", Trigger(effect, {}, leader, after=SETTLED), these.uniform(0.3, 0.7), "triggered")
     return 5.0
@@ -152,7 +159,9 @@ def _faltering(script: _Script, these: Draws) -> float:
     leader = these.choice(script.cluster.leaders)
     end = 0.0
     for _ in range(REPEATS):
-        at, falters, lasts = end + SETTLED, these.spread(0.05, 0.3), these.uniform(0.8, 1.2)
+        at = end + SETTLED
+        falters = these.spread(0.05, 0.3)
+        lasts = these.uniform(0.8, 1.2)
         script.add("lossy", at, falters, leader, loss=round(these.uniform(0.5, 0.8), 2))
         script.add(script.way(), at + falters, lasts, leader)
         end = at + falters + lasts
@@ -165,7 +174,8 @@ def _deposed(script: _Script, these: Draws) -> float:
     It gets the slowest tolerated clock, so it notices late. Its replies between the election and that moment
     may be stale. The window is a tenth of a second, so hitting it takes many clients.
     """
-    leader, lasts = these.choice(script.cluster.leaders), these.uniform(0.6, 1.0)
+    leader = these.choice(script.cluster.leaders)
+    lasts = these.uniform(0.6, 1.0)
     script.add("clock-skew", SETTLED - 0.1, lasts, leader, drift=-script.space.described.clock_bound)
     script.add("partition", SETTLED, lasts, leader)
     return SETTLED + lasts
@@ -177,13 +187,17 @@ def _two_changes(script: _Script, these: Draws) -> float:
     An isolated leader accepts the first change and dies. As its successor takes office, the cluster splits
     and the second change is requested. Half of an even number n is a majority of n - 1.
     """
-    cluster, at = script.cluster, SETTLED
-    leader, effect = these.choice(cluster.leaders), these.weighted(_writes(script.space))
-    nodes, apart = these.sample(cluster.nodes, len(cluster.nodes)), these.uniform(2.0, 2.5)
+    cluster = script.cluster
+    at = SETTLED
+    leader = these.choice(cluster.leaders)
+    effect = these.weighted(_writes(script.space))
+    nodes = these.sample(cluster.nodes, len(cluster.nodes))
+    apart = these.uniform(2.0, 2.5)
     if len(nodes) % 2:
         script.add("membership", at, SETTLED + apart, (nodes[-1],))
         at += SETTLED
-    ours, theirs = nodes[: len(nodes) // 2], nodes[len(nodes) // 2 :]
+    ours = nodes[: len(nodes) // 2]
+    theirs = nodes[len(nodes) // 2 :]
     script.add("partition", at, 0.1, leader)
     script.add("membership", at + 0.01, 0.1, (theirs[0],))
     script.add("kill", at + 0.05, 1.0, leader)

@@ -128,7 +128,8 @@ def _phases(entries: Iterable[TraceEntry], nodes: Collection[str]) -> set[tuple[
     for each in entries:
         if each.kind != "send" or each.node not in nodes or each.peer not in nodes:
             continue
-        node, kind = each.node, each.fields["type"]
+        node = each.node
+        kind = each.fields["type"]
         last, latest[node, kind] = latest.get((node, kind)), each
         if last is None or each.time - last.time > PAUSE:
             opening[node] = each
@@ -219,7 +220,8 @@ class Space:
 
         None may if a setting could be the size of a quorum, since that would not grow with the cluster.
         """
-        system, fixed = self.described, read_sizes(self.described, self.limits.nodes or "")
+        system = self.described
+        fixed = read_sizes(self.described, self.limits.nodes or "")
         values = [*system.settings.values(), *self.settings.values()]
         values += [value for role in system.roles.values() for value in role.settings.values()]
         return [
@@ -306,9 +308,10 @@ def _faults(described: type[System], bugs: Sequence[str], limits: Limits) -> Map
     speaks_tcp = any_can((role.node for role in described.roles.values()), OWN_SOCKETS)
     if limits.faults is None and "partition" in names and speaks_tcp:
         names.add("lost-reply")  # other nodes lose replies under `lossy`, but TCP sends those again
-    for bug in named_bugs(described, bugs) if limits.faults is None else ():
-        if bug.plan:
-            names.update(each.fault for each in plan_of(described, bug).faults)
+    if limits.faults is None:
+        for bug in named_bugs(described, bugs):
+            if bug.plan:
+                names.update(each.fault for each in plan_of(described, bug).faults)
     found: dict[str, Fault] = {
         name: registry.find("faults", split_aim(name)[0], beside=described).make() for name in sorted(names)
     }

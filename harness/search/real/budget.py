@@ -44,7 +44,8 @@ class Budget:
 
     def warning(self, system: type[System]) -> str:
         """Say that the search may take longer than its time, if one run can. That run is then finished."""
-        patience, startup = real_patience(system.recovery) / SECOND, getattr(system, "startup", START_SECONDS)
+        patience = real_patience(system.recovery) / SECOND
+        startup = getattr(system, "startup", START_SECONDS)
         if self.seconds is None or self.seconds >= startup + system.recovery + patience:
             return ""
         return (

@@ -78,7 +78,8 @@ class DenseCases:
     """Makes the case of any seed. It first simulates a few runs, to learn which effects the nodes have."""
 
     def __init__(self, space: RealSpace) -> None:
-        fixed, self._faults = space.fixed, {**space.weather, **space.faults}
+        fixed = space.fixed
+        self._faults = {**space.weather, **space.faults}
         limits = Limits(
             fixed.nodes,
             fixed.workload,
@@ -98,7 +99,8 @@ class DenseCases:
 
     def case(self, seed: int, seconds: float, wanted: Sequence[str] = ()) -> RealCase:
         """Return the case of a seed, cut short after some seconds, with some of the faults `wanted`."""
-        simulated, random = self._simulated, draws(seed, "processes")
+        simulated = self._simulated
+        random = draws(seed, "processes")
         is_chase = has_chase(simulated, seed)
         spec = draw_chase(simulated, seed) if is_chase else draw(simulated, seed)
         duration = round(min(spec.plan.duration, seconds), 3)
@@ -126,7 +128,8 @@ class DenseCases:
         )
         settings = {**self._defaults, **spec.settings}
         if seed % CALM_PERIOD == CALM_PERIOD - 1:
-            rate, clients = min(spec.rate, CALM_RATE), min(spec.concurrency, CALM_CLIENTS)
+            rate = min(spec.rate, CALM_RATE)
+            clients = min(spec.concurrency, CALM_CLIENTS)
             load = load._replace(
                 rate=rate, concurrency=clients, operation_timeout=self._timeout, is_harsh=False
             )
@@ -154,7 +157,9 @@ class DenseCases:
         return DEAR.isdisjoint(fault.asks) or seed % DEAR_PERIOD == 1
 
     def _environment(self, spec: RunSpec, random: Draws) -> Iterator[PlannedFault]:
-        network, disk, duration = spec.environment.network, spec.environment.disk, spec.plan.duration
+        network = spec.environment.network
+        disk = spec.environment.disk
+        duration = spec.plan.duration
         rules: Sequence[Interference] = network.adversary.rules if network.adversary else ()
         actions = {rule.action for rule in rules}
 

@@ -139,7 +139,8 @@ def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:
     chosen = [fault for fault in plan.faults if fault.id in ids and not (fault.when and fault.when.until)]
     if not chosen:
         return plan
-    begun, ends = max(fault.instant for fault in chosen), min(fault.planned_end for fault in chosen)
+    begun = max(fault.instant for fault in chosen)
+    ends = min(fault.planned_end for fault in chosen)
     later = [fault for fault in plan.faults if fault.instant > begun]
     earlier = [fault for fault in plan.faults if fault not in later]
     lasting = [fault for fault in earlier if fault.planned_end >= ends]
@@ -193,7 +194,8 @@ class _ControlledRun(Subcommand):
 
     def stopped_verdict(self) -> dict[str, Any]:
         self._control.interrupt()
-        verdict, control = super().stopped_verdict(), self._control.stopped_verdict()
+        verdict = super().stopped_verdict()
+        control = self._control.stopped_verdict()
         if control["valid"] is False and verdict["valid"] is not False:
             return control
         shutil.rmtree(self._control.store, ignore_errors=True)

@@ -109,7 +109,8 @@ class CaseGenerator:
 
     def blank(self, *, may_be_heavy: bool = True, is_plain: bool = False) -> RealCase:
         """Return a case without faults. A plain one has the default workload, size, settings and load."""
-        space, random = self.space, self._random
+        space = self.space
+        random = self._random
         self._cases += 1
         usual_size, *other_sizes = space.rooms
         case = RealCase(
@@ -133,7 +134,8 @@ class CaseGenerator:
         self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
     ) -> RealCase:
         """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
-        case, tasks = self.blank(may_be_heavy=may_be_heavy, is_plain=is_plain), self.some_tasks()
+        case = self.blank(may_be_heavy=may_be_heavy, is_plain=is_plain)
+        tasks = self.some_tasks()
         self._fresh_cases += 1
         if outage := self._skipped_outage(case, seconds):
             return outage
@@ -209,7 +211,8 @@ class CaseGenerator:
         self, parent: RealCase, seconds: float = float("inf"), *, may_be_heavy: bool = True
     ) -> RealCase:
         """Return a case that keeps one episode of its parent and varies its load, length or context."""
-        random, case = self._random, replace(parent, seed=next(self.seeds), episodes=())
+        random = self._random
+        case = replace(parent, seed=next(self.seeds), episodes=())
         fitting = [
             each
             for each in parent.episodes
@@ -229,7 +232,8 @@ class CaseGenerator:
             main = self.fault(case, kept.faults[0].fault, 0.0, self.seconds_of(length))
             kept = self._episode(case, main, length, self.some_tasks())
         self._tried.update(combinations(case, kept))
-        case, episodes = _arranged(case, [kept]), [kept]
+        case = _arranged(case, [kept])
+        episodes = [kept]
         if self._main_faults and (change == "neighbour" or kept.seconds < self.space.system.recovery):
             episodes.append(self._least_tried(case, self.some_tasks(), seconds - kept.seconds))
         return _arranged(case, _shuffled(episodes, random))
@@ -261,7 +265,8 @@ class CaseGenerator:
         return max(by_time, min(by_operations, LONGEST_OUTAGE_SECONDS))
 
     def _outage(self, case: RealCase, tasks: Sequence[str]) -> RealCase:
-        random, space = self._random, self.space
+        random = self._random
+        space = self.space
         # A kill comes last, since it ends the sessions that would see the node catch up.
         names = sorted(space.outage_faults, key=lambda name: isinstance(space.faults[name], Kill))
         name = min(names, key=lambda name: self._tried[OUTAGE, case.workload, name])
@@ -281,7 +286,8 @@ class CaseGenerator:
 
     def _random_settings(self) -> dict[str, Any]:
         """Vary most settings, whose usual values everyone has tested, or few, in case one hides bugs."""
-        variations, share = self.space.variations.items(), self._random.choice(VARIED_SHARES)
+        variations = self.space.variations.items()
+        share = self._random.choice(VARIED_SHARES)
         return {
             name: self._random.choice(values) for name, values in variations if self._random.random() < share
         }
@@ -312,11 +318,13 @@ class CaseGenerator:
         # all nodes are down, nobody is left to wait.
         resets = self.space.faults[name].strikes_connections and not main.parameters.get("silent")
         if length == "long" and (resets or self._takes_all_down(case, name)):
-            length, main = "short", structs.replace(main, lasts=round(self.seconds_of("short"), 3))
+            length = "short"
+            main = structs.replace(main, lasts=round(self.seconds_of("short"), 3))
         return self._episode(case, main, length, [each for each in tasks if each != name])
 
     def _takes_all_down(self, case: RealCase, name: str) -> bool:
-        fault, cluster = self.space.faults[name], self.space.rooms[case.nodes][0].cluster
+        fault = self.space.faults[name]
+        cluster = self.space.rooms[case.nodes][0].cluster
         hits_all = len(cluster.members) == 1 or isinstance(fault, Blackout)
         return hits_all and fault.stops_nodes and not isinstance(fault, Pause | FullDisk)
 
@@ -329,7 +337,8 @@ class CaseGenerator:
 
     def _episode(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
         """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
-        random, recovery = self._random, min(self.space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
+        random = self._random
+        recovery = min(self.space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
         faults = [main]
         while self._disruptions and len(faults) < 3 and self._overlaps(faults[-1]) and random.random() < 0.35:
             before = faults[-1]
@@ -380,7 +389,8 @@ class CaseGenerator:
         turn: int | None = None,
     ) -> PlannedFault:
         """Let a fault draw its target and parameters, and push them further than a routine run would."""
-        random, fault = self._random, self.space.faults[name]
+        random = self._random
+        fault = self.space.faults[name]
         room = random.choice(self.space.rooms[case.nodes])
         if not has_leader:  # a fault that waits for a leader would never begin
             room = room._replace(cluster=replace(room.cluster, leaders=()))

@@ -57,7 +57,8 @@ class CaseRun:
         """Return the run once it has `ended`, with what `splitbrain run --json` printed."""
         found = fingerprints(self.result.system, verdict.get("violations") or ())
         findings = [marks.applied_to(fingerprint, self.result.faults) for fingerprint in found]
-        context, coverage = verdict.get("context") or {}, verdict.get("coverage", {})
+        context = verdict.get("context") or {}
+        coverage = verdict.get("coverage", {})
         occurrences = context.get("faults", ())
         result = structs.replace(
             self.result.with_verdict(verdict, *(finding.id for finding in findings)),

@@ -96,7 +96,8 @@ class RandomCases:
         return any(case_run.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
-        progress, case = self._progress, case_run.case
+        progress = self._progress
+        case = case_run.case
         self._ended += 1
         if case_run.result.verdict == "valid":
             tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}

@@ -59,8 +59,10 @@ class Capacity:
     """
 
     def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
-        self._jobs, self._pace = jobs, pace
-        self._since, self._idle = monotonic(), _idle_seconds()
+        self._jobs = jobs
+        self._pace = pace
+        self._since = monotonic()
+        self._idle = _idle_seconds()
         self._most = pace.per_core * cores()
         self._setbacks = self._calm_runs = 0
         """How often the clusters were reduced, and the runs in a row that then had no busy machine."""
@@ -73,15 +75,18 @@ class Capacity:
         """Return whether another cluster may start beside the running ones, after some runs have `ended`."""
         if self._jobs is not None:
             return running < self._jobs
-        now, pace = monotonic(), self._pace
+        now = monotonic()
+        pace = self._pace
         if not running or (pace.starts_slowly and not are_at_work):
-            self._since, self._idle = now, _idle_seconds()
+            self._since = now
+            self._idle = _idle_seconds()
             return not running
         if now - self._since < pace.seconds:
             return False
         idle = _idle_seconds()
         spare = (idle - self._idle) / (now - self._since)
-        self._since, self._idle = now, idle
+        self._since = now
+        self._idle = idle
         self._demands.append((cores() - spare) / running)
         fits = not pace.starts_slowly or (
             running < cores() + ended and (running + NEEDED_SHARE) * fmean(self._demands) <= cores()
@@ -110,7 +115,8 @@ class Capacity:
         """
         self._calm_runs += 1
         if self._calm_runs >= 2**self._setbacks:
-            self._most, self._calm_runs = min(self._most + 1, self._pace.per_core * cores()), 0
+            self._most = min(self._most + 1, self._pace.per_core * cores())
+            self._calm_runs = 0
 
     def give_up_heavy_loads(self) -> None:
         """Let no later run have more than the usual load."""
@@ -118,7 +124,8 @@ class Capacity:
 
     def fitted(self, options: RunOptions, usual: RunSpec) -> RunOptions:
         """Return the options of a run, with no more load than the machine has served."""
-        rate, clients = options.rate or usual.rate, options.concurrency or usual.concurrency
+        rate = options.rate or usual.rate
+        clients = options.concurrency or usual.concurrency
         if not usual.rate or rate <= self._load_factor * usual.rate:
             return options
         share = self._load_factor * usual.rate / rate

@@ -61,7 +61,8 @@ def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCa
 
     Each scenario first has the default settings, so that a bug which an unusual one brings can't hide it.
     """
-    space, scenarios = generator.space, scenarios_of(generator.space)
+    space = generator.space
+    scenarios = scenarios_of(generator.space)
     case = generator.blank(may_be_heavy=False, is_plain=turn < len(scenarios))
     scenario = scenarios[turn % len(scenarios)]
     if scenario is not failing_disks:  # a server makes its rarer calls only after many writes
@@ -75,7 +76,8 @@ def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> I
     """The cut lasts until the others have a new leader, so a correct cluster forgets the requests."""
     del random
     system = generator.space.system
-    lasts, shape = system.recovery + SLACK_WINDOW, "leader-alone" if system.leaders else "one-node"
+    lasts = system.recovery + SLACK_WINDOW
+    shape = "leader-alone" if system.leaders else "one-node"
     cut = PlannedFault("", Partition.name, lasts, 0.0, parameters={"shape": shape})
     asking = round(ASKING_SHARE * lasts, 3)
     requests = PlannedFault("", ServerMembership.name, asking, 0.01, parameters={"cut_off": True})
@@ -107,8 +109,10 @@ def _change(
 def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
     """Each node has a series of its own. Its disk chooses the calls, the rare and risky ones first."""
     del random
-    space, tasks = generator.space, generator.some_tasks()
-    cluster, error = space.rooms[case.nodes][0].cluster, PlannedFault("", DiskError.name, 0.0, 0.0)
+    space = generator.space
+    tasks = generator.some_tasks()
+    cluster = space.rooms[case.nodes][0].cluster
+    error = PlannedFault("", DiskError.name, 0.0, 0.0)
     series = as_series(error, space.faults[DiskError.name], cluster, FAILING_SECONDS)
     assert series.when is not None
     errors = [structs.replace(series, when=structs.replace(series.when, node=node)) for node in cluster.nodes]

@@ -101,7 +101,11 @@ class RealSearch:
     ) -> None:
         self.progress = Progress()
         self._began = monotonic()
-        self._space, self._store, self._budget, self._main, self._marks = space, store, budget, main, marks
+        self._space = space
+        self._store = store
+        self._budget = budget
+        self._main = main
+        self._marks = marks
         self._possible = space
         """The space without the faults that a host has refused."""
         self._last_seed = seed - 1
@@ -162,8 +166,13 @@ class RealSearch:
         may the knowledge that a cluster `has_come_up`. Interrupts and errors are left to the caller.
         """
         progress = self.progress
-        progress.case_runs, progress.unsettled, progress.seconds = [], unsettled, 0.0
-        self._budget, self._began, self._cases_begun, self._last_seed = budget, monotonic(), 0, seed - 1
+        progress.case_runs = []
+        progress.unsettled = unsettled
+        progress.seconds = 0.0
+        self._budget = budget
+        self._began = monotonic()
+        self._cases_begun = 0
+        self._last_seed = seed - 1
         self._has_come_up |= has_come_up
         self._cases.go_on_from(seed)
         self._agenda = Agenda(progress)
@@ -225,7 +234,8 @@ class RealSearch:
         elif (case := self._next_case()) is not None:
             self._last_seed = case.seed
             self._cases_begun += 1
-            options, plan = case.options(self._space), case.plan(self._space)
+            options = case.options(self._space)
+            plan = case.plan(self._space)
             self._start(case, PlannedRun(options, plan, draws_its_plan=case.draws_its_plan), records)
         else:
             return False
@@ -250,10 +260,8 @@ class RealSearch:
 
     def _cut_off(self) -> Iterator[tuple[Subcommand, Mapping[str, Any]]]:
         """End the runs whose time is over, and yield those that have a verdict or seem to have an outage."""
-        progress, deadline = (
-            self.progress,
-            OVERTIME_FACTOR * self._budget.end_of_new_cases(self._agenda.spent),
-        )
+        progress = self.progress
+        deadline = OVERTIME_FACTOR * self._budget.end_of_new_cases(self._agenda.spent)
         is_first_run = self.warning_about_time() and not progress.case_runs
         if not (self._has_own_cases and self._budget.cuts_off) or is_first_run or progress.seconds < deadline:
             return
@@ -282,7 +290,9 @@ class RealSearch:
     def _start(
         self, case: RealCase, planned: PlannedRun, records: Records, *, needs_the_machine: bool = False
     ) -> None:
-        options, plan, system = planned.options, planned.plan, self._space.system
+        options = planned.options
+        plan = planned.plan
+        system = self._space.system
         usual = self._space.usual[case.workload].spec
         if self._has_own_cases and self._space.varies_load and case.load is None and not plan.safety_only:
             options = self._capacity.fitted(options, usual)
@@ -323,7 +333,8 @@ class RealSearch:
 
     def _add(self, process: Subcommand, verdict: Mapping[str, Any], records: Records) -> bool:
         """Take the verdict of a run that has ended. Return whether the run counts."""
-        progress, running = self.progress, self._running.pop(process)
+        progress = self.progress
+        running = self._running.pop(process)
         may_leave_out = self._has_own_cases and not self._space.has_named_faults
         if (
             verdict.get("lacks")
@@ -403,7 +414,8 @@ class RealSearch:
 
     def _leave_out(self, lacks: Sequence[str], why: str, refused: _Running) -> bool:
         """Go on without the faults that need what a host lacks. Return whether that can help."""
-        before, after = self._possible, self._possible.without(lacks)
+        before = self._possible
+        after = self._possible.without(lacks)
         gone = {*before.faults, *before.weather} - {*after.faults, *after.weather}
         narrows = gone or before.may_mount != after.may_mount
         was_narrowed_meanwhile = refused.space is not before

@@ -87,7 +87,10 @@ class _Reruns:
         progress: Callable[[ShrinkStep], None],
     ) -> None:
         self._progress = progress
-        self.spec, self._kind, self._anomalies, self._store = spec, kind, anomalies, store
+        self.spec = spec
+        self._kind = kind
+        self._anomalies = anomalies
+        self._store = store
         self._wanted = {anomaly for anomaly, counts in anomalies.items() if counts}
         self.failures: dict[str, Path] = {}
         self.interrupted = False
@@ -152,7 +155,8 @@ def shrink_run(
     progress: Callable[[ShrinkStep], None] = lambda _: None,
 ) -> dict[str, Any]:
     """Shrink the plan of a run with a violation of a kind. Write the plan, and keep a failing run of it."""
-    spec, folder = read_record(directory).spec, directory.path.resolve()
+    spec = read_record(directory).spec
+    folder = directory.path.resolve()
     if spec.plan.trials:
         raise UsageError(
             f"{directory.path} is a run of `explore --sweep`, which has no load or timing to shrink. For "
@@ -177,7 +181,9 @@ def shrink_run(
             seen_before_faults=_seen_before_faults(violations),
         ).shrink(spec.plan)
         on_ext4 = _on_ext4(reruns, shrunk) if can(system, BUILDS) else None
-        example, files, folders = None, None, {}
+        example = None
+        files = None
+        folders = {}
         if repr(shrunk.plan) in reruns.failures:
             example = folder / f"shrunk-{kind}"
             shutil.rmtree(example, ignore_errors=True)
@@ -221,9 +227,12 @@ def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
     has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
     if not (has_cuts and shrunk.failed) or reruns.spec.settings.get(DISK) == "ext4" or reruns.interrupted:
         return None
-    milder, failed, runs = reruns.with_setting(DISK, "ext4"), 0, 0
+    milder = reruns.with_setting(DISK, "ext4")
+    failed = 0
+    runs = 0
     while runs < EXT4_RUNS and not failed and not milder.interrupted:
-        failed, runs = bool(milder(shrunk.plan)), runs + 1
+        failed = bool(milder(shrunk.plan))
+        runs = runs + 1
     return None if milder.interrupted else (int(failed), runs)
 
 
@@ -231,10 +240,8 @@ def _harmful_files(
     reruns: _Reruns, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None
 ) -> list[str] | None:
     """Return the patterns of the files whose lost data was shown to bring the failure about."""
-    outcome, evidence = (
-        read_record(example).outcome,
-        example.read("verdict.json")["violations"][0]["evidence"],
-    )
+    outcome = read_record(example).outcome
+    evidence = example.read("verdict.json")["violations"][0]["evidence"]
     assert outcome is not None
     lost = list(by_pattern(lost_files(outcome.faults), evidence))
     if not lost or not shrunk.failed or 2 * shrunk.failed < shrunk.of:
@@ -255,7 +262,8 @@ def _harmful_files(
 
 def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
     """Return the saved data folders that show the failure by themselves, and the request for each."""
-    spec, verdict = read_record(example).spec, example.read("verdict.json")
+    spec = read_record(example).spec
+    verdict = example.read("verdict.json")
     evidence = next(found["evidence"] for found in verdict["violations"] if found["kind"] == kind)
     history = read_history(example.history, format="jsonl", tolerate_torn=True)
     refused = [op for op in history if op.error and str(op.error) in str(evidence.get("errors", ""))]
@@ -279,7 +287,8 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):
             verdict = keep_shrunk(run, result["kind"], kept).to_json()
-    store, name = directory.path.parents[1], directory.path.parent.name
+    store = directory.path.parents[1]
+    name = directory.path.parent.name
     if (store / INDEX).exists():
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")

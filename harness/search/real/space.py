@@ -107,7 +107,8 @@ def open_space(options: RunOptions) -> RealSpace:
     fixed = replace(options, faults=None, plan=None)
     quiet = replace(fixed, faults=(), seed=0)
     first = prepare(quiet)
-    system, spec = first.resolved.system, first.spec
+    system = first.resolved.system
+    spec = first.spec
     is_program = can(system, ONE_WORKLOAD)
     workloads = (spec.workload,) if options.workload or is_program else system.workloads
     if options.bugs:  # the bug's own comes first
@@ -147,7 +148,8 @@ def open_space(options: RunOptions) -> RealSpace:
 
 def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
     """Return the faults that were asked for, or else those that the system tolerates and that can work."""
-    system, faults = run.resolved.system, {}
+    system = run.resolved.system
+    faults = {}
     named = (*_claimed(system), *strikes_for(system, run.spec.on)) if asked is None else asked
     if asked is None and PowerCut.name in named and len(run.spec.members) > 1:
         named = (*named, Blackout.name)
@@ -167,7 +169,8 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
 
 def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> dict[str, Fault]:
     """Return the weather among some faults, and that which follows from them, if all roles tolerate it."""
-    system, weather = run.resolved.system, {}
+    system = run.resolved.system
+    weather = {}
     for name in WEATHER:
         if name in faults or (may_add and name in implied_weather(system)):
             fault = find_fault(system, name).make()

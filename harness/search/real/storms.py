@@ -46,7 +46,9 @@ def has_storms(space: RealSpace) -> bool:
 def storm_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
     """Return a case of at most some seconds. `turn` counts these cases, and chooses their first fault."""
     case = generator.lightened(generator.blank(may_be_heavy=False))
-    random, kinds, lasts = draws(case.seed, "storm"), _kinds(generator.space), min(SECONDS, seconds)
+    random = draws(case.seed, "storm")
+    kinds = _kinds(generator.space)
+    lasts = min(SECONDS, seconds)
     further = [random.choice(kinds) for _ in range(MAX_KINDS - 1) if random.sometimes(0.7)]
     chosen = dict.fromkeys((kinds[turn % len(kinds)], *further))
     pace = random.uniform(*PACE_SECONDS)

@@ -77,7 +77,8 @@ class UsualCases(RandomCases):
             case = super().next_case(longest, may_be_heavy=may_be_heavy)
             self._seconds_ahead -= case.plan(self._space).duration
             return case
-        seed, workload = next(self._generator.seeds), next(self._workloads)
+        seed = next(self._generator.seeds)
+        workload = next(self._workloads)
         asked = replace(self._options, seed=seed, workload=workload)
         case = UsualCase(
             seed, workload, asked.nodes, {}, is_heavy=False, asked=asked, prepared=prepare(asked)

@@ -41,10 +41,8 @@ def verdict_of(
     space: RealSpace, progress: Progress, seed: int, is_known: Callable[[str], bool] = lambda _: False
 ) -> dict[str, Any]:
     """Return the verdict of a search. The findings for which `is_known` holds come last."""
-    undecided, kept = (
-        progress.undecided,
-        {case_run.case.seed: case_run.run for case_run in progress.case_runs},
-    )
+    undecided = progress.undecided
+    kept = {case_run.case.seed: case_run.run for case_run in progress.case_runs}
 
     def run_of(seed: int) -> str | None:
         return str(kept[seed]) if kept[seed] else None
@@ -96,9 +94,11 @@ def verdict_of(
 
 
 def _conclude(space: RealSpace, progress: Progress) -> Summary:
-    tally, doubts = progress.tally, []
+    tally = progress.tally
+    doubts = []
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
-    counts, impossible = _fault_counts(space, _valid(progress)), set(progress.left_out)
+    counts = _fault_counts(space, _valid(progress))
+    impossible = set(progress.left_out)
     if untested := [
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]:

@@ -30,9 +30,12 @@ SECONDS, RECOVERIES = 14.0, 3.0
 
 def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
     """Return a case of at most some seconds. `turn` counts these cases, and chooses the kind of weather."""
-    space, case = generator.space, generator.blank(may_be_heavy=False)
-    random, kinds = draws(case.seed, "weather"), [name for name in TURNS if name in space.weather]
-    name, tasks = kinds[turn % len(kinds)], generator.some_tasks()
+    space = generator.space
+    case = generator.blank(may_be_heavy=False)
+    random = draws(case.seed, "weather")
+    kinds = [name for name in TURNS if name in space.weather]
+    name = kinds[turn % len(kinds)]
+    tasks = generator.some_tasks()
     lasts = round(min(seconds, max(SECONDS, RECOVERIES * space.system.recovery)), 3)
     weather = PlannedFault("", name, lasts, 0.0, target="all", parameters=_strength(name, random))
     # Other faults leave few operations to the weather, so it has the first half to itself.

@@ -22,7 +22,8 @@ class Etcd(Servers):
     tolerates = (*Servers.tolerates, "power-cut", "slow", "lossy", "slow-disk", "full-disk", "disk-error")
 
     def start(self, node: ServerNode) -> list[object]:
-        peer, url = f"http://{node.address}:2380", f"http://{node.address}:{node.port}"
+        peer = f"http://{node.address}:2380"
+        url = f"http://{node.address}:{node.port}"
         return [
             "etcd", "--name", node.name, "--data-dir", node.folder, "--listen-client-urls", url,
             "--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,

@@ -84,7 +84,8 @@ class EtcdWithLock(Etcd):
 
     def lock_write(self, db: Any, key: str, value: int) -> None:
         ours = {"target": "VALUE", **_base64(key=f"lock/{key}", value=db.held.id)}
-        compare, put = [ours] * self.settings["fencing"], {"request_put": _base64(key=key, value=value)}
+        compare = [ours] * self.settings["fencing"]
+        put = {"request_put": _base64(key=key, value=value)}
         if not db.transaction({"compare": compare, "success": [put]}).get("succeeded"):
             raise Failed("the lease has expired")
 

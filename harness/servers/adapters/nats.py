@@ -100,7 +100,8 @@ class Nats(Servers):
         messages: asyncio.Queue[Any] = asyncio.Queue()  # `next_msg` starts a task for each, which is slow
         config = ConsumerConfig(ack_policy=AckPolicy.NONE)
         reader = await streams.subscribe(key, cb=messages.put, stream="test", config=config, manual_ack=True)
-        values, reached = [], 0
+        values = []
+        reached = 0
         while reached < last:
             message = await messages.get()
             values.append(int(message.data))

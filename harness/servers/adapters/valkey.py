@@ -34,7 +34,8 @@ class Db:
     """Connections to the nodes. It follows MOVED, which certainly had no effect, and retries nothing else."""
 
     def __init__(self, node: ServerNode, timeout: float) -> None:
-        self.node, self._timeout = node, timeout
+        self.node = node
+        self._timeout = timeout
         self._clients: dict[str, Any] = {}
 
     def at(self, address: str = "") -> Any:
@@ -149,7 +150,8 @@ class ValkeyCluster(Valkey):
     def form(self, dbs: Sequence[Db]) -> None:
         for number, db in enumerate(dbs):
             if not int(db.at().cluster("INFO")["cluster_slots_assigned"]):
-                first, end = SLOTS * number // len(dbs), SLOTS * (number + 1) // len(dbs)
+                first = SLOTS * number // len(dbs)
+                end = SLOTS * (number + 1) // len(dbs)
                 db.call("CLUSTER", "SET-CONFIG-EPOCH", number + 1)
                 db.call("CLUSTER", "ADDSLOTSRANGE", first, end - 1)
         for db in dbs[1:]:

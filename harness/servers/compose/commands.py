@@ -136,7 +136,9 @@ class CommandClients(Clients):
     """
 
     def __init__(self, first: tuple[str, str] | None, timeout: float, *, awaits_setup: bool) -> None:
-        self._first, self._timeout, self._awaits_setup = first, timeout, awaits_setup
+        self._first = first
+        self._timeout = timeout
+        self._awaits_setup = awaits_setup
         self._first_result: list[Any] | None = None
         self._setup_deadline: int | None = None
         self._tickets = itertools.count()
@@ -181,7 +183,9 @@ class CommandClients(Clients):
             )
 
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:  # noqa: ARG002  the operation names its node
-        f, command, node = body["f"], body["key"], body["value"]
+        f = body["f"]
+        command = body["key"]
+        node = body["value"]
 
         def ended(result: list[Any]) -> None:
             if result[0] == "info" and str(kind_of(command or "")).endswith("driver"):

@@ -58,7 +58,9 @@ class Service:
 
     def role(self, *, port: int | None, tolerates: tuple[str, ...] | None, startup: float) -> ServerRole:
         """Return its role."""
-        keys, health, services = self.keys, self.health(), self.project["services"]
+        keys = self.keys
+        health = self.health()
+        services = self.project["services"]
         after: dict[str, Literal["started", "ready"]] = {
             name: "started" if entry["condition"] == "service_started" else "ready"
             for name, entry in keys.get("depends_on", {}).items()
@@ -93,8 +95,10 @@ class Service:
 
     def command(self, node: ServerNode) -> list[str]:
         """Return the entry point and its arguments. An entry point of the file drops the image's command."""
-        image, keys = image_of(self._image_name(node)).config(), self.keys
-        entrypoint, command = keys.get("entrypoint"), keys.get("command")
+        image = image_of(self._image_name(node)).config()
+        keys = self.keys
+        entrypoint = keys.get("entrypoint")
+        command = keys.get("command")
         if command is None:
             command = image.get("Cmd") if entrypoint is None else None
         words = [*((image.get("Entrypoint") if entrypoint is None else entrypoint) or ()), *(command or ())]
@@ -102,7 +106,8 @@ class Service:
 
     def health(self) -> dict[str, Any] | None:
         """Return its health check: the `command`, its times in seconds, and Docker's `patience`."""
-        own, inherited = self.keys.get("healthcheck", {}), self.image.get("Healthcheck") or {}
+        own = self.keys.get("healthcheck", {})
+        inherited = self.image.get("Healthcheck") or {}
         kind, *words = own.get("test") or inherited.get("Test") or ["NONE"]
         if own.get("disable") or kind == "NONE":
             return None
@@ -119,7 +124,8 @@ class Service:
         return str((node.upgraded and self.keys.get("x-upgrade")) or self.keys["image"])
 
     def _launch(self, node: ServerNode, *, once: bool, restarts: bool) -> dict[str, Any]:
-        keys, health = self.keys, self.health()
+        keys = self.keys
+        health = self.health()
         build = describe_image(image_of(self._image_name(node)))
         build["config"] |= {"User": keys["user"]} if keys.get("user") else {}
         added, dropped = (

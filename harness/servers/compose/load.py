@@ -96,7 +96,9 @@ class LoadClients(CommandClients):
 
     def __init__(self, node: str, load: str, check: str, timeout: float, *, awaits_setup: bool) -> None:
         super().__init__(None, timeout, awaits_setup=awaits_setup)
-        self._node, self._load, self._check = node, load, check
+        self._node = node
+        self._load = load
+        self._check = check
         self._passes = 0
         self._slowest = 0.0
         self._failure = ""
@@ -108,7 +110,8 @@ class LoadClients(CommandClients):
         """Try the load until it has passed twice. Raises UsageError if it is no fit load."""
         if self._running:
             return False
-        launch, now = self._cluster.launches[self._node], self._cluster.clock()
+        launch = self._cluster.launches[self._node]
+        now = self._cluster.clock()
         if self._trial_deadline is None:
             self._trial_deadline = now + round(launch["startup"] * SECOND)
         if self._failure and self._passes:

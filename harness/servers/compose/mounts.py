@@ -156,7 +156,8 @@ class Mounts:
         """Yield the secrets or the configs."""
         for entry in self.keys.get(table, ()):
             given = self.project[table][entry["source"]]
-            mode, mount = 0o444, {"type": "text", "text": given.get("content", "")}
+            mode = 0o444
+            mount = {"type": "text", "text": given.get("content", "")}
             if "file" in given:
                 mount = {"type": "bind", "source": given["file"]}
                 if os.access(given["file"], os.X_OK):  # Docker mounts the file itself

@@ -173,7 +173,8 @@ def _get_images(services: Mapping[str, dict[str, Any]], upgrade_to: str | None) 
     """Put the exact image of each service into its `image`. One may use what another builds."""
     built = {services[name].get("image", name): image for name, image in build_images(services).items()}
     for name, service in services.items():
-        named, policy = service.get("image", name), service.get("pull_policy")
+        named = service.get("image", name)
+        policy = service.get("pull_policy")
         image = built.get(named) or Image.parse(named)
         image = image if named in built or policy == "always" else image.nearest()
         if image.is_remote and policy == "never":

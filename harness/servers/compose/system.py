@@ -91,7 +91,8 @@ class Project(Servers):
         awaits = {"yes": True, "no": False}.get(deployment.settings["setup_complete"])
         awaits = any(map(announces_setup, cls.services.values())) if awaits is None else awaits
         if deployment.workload == "load":
-            load, check = deployment.settings[LOAD], deployment.settings.get(CHECK, "")
+            load = deployment.settings[LOAD]
+            check = deployment.settings.get(CHECK, "")
             return LoadClients(load_node(cls.services), load, check, deployment.timeout, awaits_setup=awaits)
         return CommandClients(next(iter(first), None), deployment.timeout, awaits_setup=awaits)
 
@@ -155,7 +156,8 @@ def with_services(
 
     If that is not on this machine, the system can only be judged. It then has the `roles` of a run's nodes.
     """
-    project, is_alone = kept_project(settings.get(COMPOSE)), issubclass(system, Project)
+    project = kept_project(settings.get(COMPOSE))
+    is_alone = issubclass(system, Project)
     attributes: dict[str, Any] = {
         "__module__": system.__module__,
         "name": system.name,
@@ -276,10 +278,8 @@ def _chosen_commands(
         for member in members
         for command in find_commands(system.services[member.role])
     ]
-    templates, random = (
-        sorted({command.partition("/")[0] for _, command in found}),
-        Random(f"{seed}/template"),
-    )
+    templates = sorted({command.partition("/")[0] for _, command in found})
+    random = Random(f"{seed}/template")
     template = settings["template"] or random.choice(templates)
     if template not in templates:
         raise UsageError(

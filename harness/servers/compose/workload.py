@@ -73,7 +73,8 @@ class TestCommands(Workload):
 
     def generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return the first command, and then either one singleton driver or the other drivers."""
-        singletons, anytime = _of(options, "singleton_driver"), _of(options, "anytime")
+        singletons = _of(options, "singleton_driver")
+        anytime = _of(options, "anytime")
         others = (*_of(options, "parallel_driver"), *_of(options, "serial_driver"))
         if singletons and (not others or random.random() < 0.5):
             drivers = Drivers(anytime, chosen=random.choice(singletons))

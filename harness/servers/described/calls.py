@@ -56,7 +56,9 @@ class DescribedSession:
     ) -> None:
         if endpoint is not None:
             endpoint.refuse_options_but(TLS_OPTIONS)
-        self._variables, self._timeout, self._endpoint = variables, timeout, endpoint
+        self._variables = variables
+        self._timeout = timeout
+        self._endpoint = endpoint
         self._connections: dict[str, HTTPConnection] = {}
 
     def perform(self, call: CallTable, **data: Any) -> Any:

@@ -234,8 +234,9 @@ def _check_server(path: Path, server: Server, settings: list[str]) -> None:
                     check(template, known)
     for place, command in commands:
         with _at(path, place):
-            for word in () if command is None else arguments(command):
-                check(word, known)
+            if command is not None:
+                for word in arguments(command):
+                    check(word, known)
     with _at(path, "`member`"):
         check(server.member, [name for name in known if not name.startswith(("members", "peers"))])
 

@@ -45,7 +45,8 @@ def fill(template: str, variables: Mapping[str, Any], encoding: str = "text") ->
     def filled(found: re.Match[str]) -> str:
         if found[1]:
             return "${"
-        value, chosen = variables[found[2]], found[3]
+        value = variables[found[2]]
+        chosen = found[3]
         if found[2] not in DATA:
             return FILTERS[chosen or "text"](value)
         if chosen == "base64":  # it has + and /, which mean something in a URL

@@ -91,7 +91,8 @@ class Command(Fault):
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
         """Check that the target is of the fault's role: other nodes have no command for it."""
-        role, target = self.declared.role, entry.target
+        role = self.declared.role
+        target = entry.target
         aim = read_aim(target, cluster) if isinstance(target, str) else None
         nodes = target if isinstance(target, tuple) else aim.names if aim else cluster.nodes
         if role and target is not None and not set(nodes) <= set(cluster.sets[role]):
@@ -101,7 +102,8 @@ class Command(Fault):
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Run the command on the target, a random node by default. The actions on a node are in order."""
-        nodes, declared = _targets(entry, view, random, self.declared.role), self.declared
+        nodes = _targets(entry, view, random, self.declared.role)
+        declared = self.declared
         begin, end = (
             tuple(RunCommand(node, entry.id, self.name, step, declared.damages) for node in nodes)
             for step in ("begin", "end")

@@ -35,7 +35,8 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
     """
     assert issubclass(system, Servers)
     if can(system, RUNNING_SYSTEM):
-        role, commands = next(iter(system.roles)), getattr(system, "splitbrain_commands", {})
+        role = next(iter(system.roles))
+        commands = getattr(system, "splitbrain_commands", {})
         return {
             name: shell_fault(name, role, is_aimed=command.is_aimed) for name, command in commands.items()
         }

@@ -63,7 +63,8 @@ class ServerMembership(Fault):
         if self.cut_off:
             return _through_cut_off_node(entry, view, random)
         (node,) = resolve(entry, view, random, default=1)
-        kill, request = Kill(node), ChangeMembers(node, "request", within=entry.lasts)
+        kill = Kill(node)
+        request = ChangeMembers(node, "request", within=entry.lasts)
         return Injection(
             nodes=(node,),
             begin=(request, kill) if self.live else (kill, request),

@@ -88,9 +88,11 @@ def brief_heading(heading: str) -> str:
 
 def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
     """Return the rows under each heading, which names the rivals that were tried."""
-    groups, places = [], tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
+    groups = []
+    places = tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
     for name, grouped in groupby(verdict["grid"], key=lambda row: str(row["group"])):
-        rows, heading = list(grouped), name
+        rows = list(grouped)
+        heading = name
         named = (rival for row in rows for cell in row["cells"].values() for rival in cell["rivals"])
         if rivals := dict.fromkeys(rival for rival in named if not rival.endswith(places)):
             heading += f" (rivals: {', '.join(rivals)})"

@@ -23,7 +23,8 @@ def lines_of_trial(log: NodeLog, trial: Trial, record: TrialRecord, every: Seque
     """Return the most telling lines that name a trial's key, or that came during it and name no other's."""
     own = _naming([trial])
     others = _naming([other for other in every if other.operation != trial.operation])
-    began, ended = record.began / SECOND, record.ended / SECOND + LAG_SECONDS
+    began = record.began / SECOND
+    ended = record.ended / SECOND + LAG_SECONDS
     logged = log.lines_around(ended) or [line for line in log.last_lines(ended) if own.search(line.text)]
     lines = [
         line

@@ -40,7 +40,9 @@ class Quiet:
     """Knows when a cluster says no more than it does at rest."""
 
     def __init__(self, stage: Stage, traffic: Traffic, log: TrialLog) -> None:
-        self._stage, self._traffic, self._log = stage, traffic, log
+        self._stage = stage
+        self._traffic = traffic
+        self._log = log
         self._polling: Polling | None = None
         self._seconds = MIN_QUIET_SECONDS
         self._stretches = cycle(STRETCHES)
@@ -66,7 +68,9 @@ class Quiet:
 
     def wait(self, messages: Sequence[Message], since: int = 0) -> None:
         """Wait until a growing list has got only polls for a while, and has no open request sent `since`."""
-        polling, stage, began = self._polling, self._stage, self._stage.now()
+        polling = self._polling
+        stage = self._stage
+        began = self._stage.now()
         assert polling is not None
         seconds = self._seconds * (next(self._stretches) if self._seconds > MIN_QUIET_SECONDS else 1)
 
@@ -93,8 +97,10 @@ class Jobs:
     """
 
     def __init__(self, stage: Stage, traffic: Traffic, patience: float, skippable: float) -> None:
-        self._stage, self._traffic = stage, traffic
-        self._patience, self._skippable = patience, skippable
+        self._stage = stage
+        self._traffic = traffic
+        self._patience = patience
+        self._skippable = skippable
         self._ended: set[str] = set()
         self._fillers = count(FIRST_FILLER)
 
@@ -105,7 +111,9 @@ class Jobs:
 
     def wait(self, trial: Trial, *, is_last: bool) -> bool:
         """Wait for a trial's job, and return whether it has ended."""
-        stage, job, began = self._stage, str(trial.operation.value), self._stage.now()
+        stage = self._stage
+        job = str(trial.operation.value)
+        began = self._stage.now()
 
         def waited() -> float:
             return (stage.now() - began) / SECOND

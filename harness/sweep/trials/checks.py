@@ -39,7 +39,9 @@ class TrialChecks:
 
     def __init__(self, prepared: Prepared, workload: Workload, phases: Phases, history: KeptHistory) -> None:
         resolved, self._spec = prepared.resolved, prepared.spec
-        self._workload, self._phases, self._history = workload, phases, history
+        self._workload = workload
+        self._phases = phases
+        self._history = history
         of_operations = [promise for promise in resolved.promises if not promise.reads]
         self._resolved = replace(resolved, promises=of_operations)
         self._checks_all = len(of_operations) == len(resolved.promises)
@@ -64,7 +66,9 @@ class TrialChecks:
 
     def _rehearse(self) -> tuple[Lines, bool]:
         """Run the workload's final operations. Return their lines, and whether none is missing."""
-        workload, phases, spec = self._workload, self._phases, self._spec
+        workload = self._workload
+        phases = self._phases
+        spec = self._spec
         # An audit can be repeated. A drain, or the final operations of a model, change what they look at.
         if workload.awaited_notes:
             return (), False

@@ -72,7 +72,8 @@ class Connection:
         """Take the server's data. Return each request that it answers, also in part, with the reply."""
         pushed_before = self._reader.pushed
         answered = [(self.open.popleft(), reply) for reply in self._reader.replies(data)]
-        earlier, late_reply = self._answered_last, self._reader.late_reply
+        earlier = self._answered_last
+        late_reply = self._reader.late_reply
         if answered:
             self._answered_last = answered[-1][0]
         if late_reply is not None:

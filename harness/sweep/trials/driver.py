@@ -63,7 +63,8 @@ class TrialDriver:
     def __init__(self, prepared: Prepared, cluster: ProcessCluster) -> None:
         self.faults: list[FaultRecord] = []
         """The faults that struck at messages. Kills are among those of the nemesis."""
-        self._prepared, self._cluster = prepared, cluster
+        self._prepared = prepared
+        self._cluster = cluster
         self._trials = prepared.spec.plan.trials or ()
         self._log = TrialLog()
         self._history: KeptHistory | None = None
@@ -101,7 +102,8 @@ class TrialDriver:
         else:
             self._traffic.end()
         phases.drain()
-        self._log.rehearsed, self.faults = checks.has_rehearsed, stage.faults
+        self._log.rehearsed = checks.has_rehearsed
+        self.faults = stage.faults
 
     def write(self, directory: RunDirectory) -> None:
         """Write down what happened in the trials."""
@@ -109,7 +111,9 @@ class TrialDriver:
 
     def _set_the_stage(self, phases: Phases, workload: Workload) -> tuple[Stage, Jobs | None]:
         """Return the stage, and what follows the jobs if the workload has any."""
-        spec, cluster, traffic = self._prepared.spec, self._cluster, self._traffic
+        spec = self._prepared.spec
+        cluster = self._cluster
+        traffic = self._traffic
         if not workload.awaited_notes:
             return Stage(phases, cluster, traffic, Script(lift(None))), None
         options = workload.settle(spec.workload_options)
@@ -132,7 +136,9 @@ class _Trials:
     def __init__(
         self, stage: Stage, traffic: Traffic, log: TrialLog, jobs: Jobs | None, prepared: Prepared
     ) -> None:
-        self._stage, self._traffic, self._log = stage, traffic, log
+        self._stage = stage
+        self._traffic = traffic
+        self._log = log
         self._jobs = jobs
         self._recovery = prepared.resolved.system.recovery
         """The seconds that the system has after a fault to serve again."""
@@ -223,7 +229,8 @@ class _Trials:
 
     def _race(self, trial: Trial, record: TrialRecord, operation: Ordered, held: Stopped) -> None:
         """Hold a message while the rival runs to its end, or until it waits for the held operation."""
-        stage, traffic = self._stage, self._traffic
+        stage = self._stage
+        traffic = self._traffic
         stage.stall(held.fault.seconds)
         if trial.rival is None:
             stage.release(held)
@@ -265,7 +272,8 @@ class _Trials:
 
     def _finish(self, trial: Trial, record: TrialRecord, operation: Ordered, *, is_last: bool) -> None:
         record.outcome = self._stage.finish(operation)
-        record.result, record.completed = _result_of(operation), self._stage.now()
+        record.result = _result_of(operation)
+        record.completed = self._stage.now()
         self._await_recovery(trial, record, is_last=is_last)
         if trial.listens:
             self._quiet.wait(record.messages)
@@ -317,7 +325,8 @@ class _Trials:
         """Give the recovery time to show its steps, and to reach those at which a fault waits."""
         if all(fault.fault in HOLDS for fault in trial.faults):
             return
-        stage, traffic = self._stage, self._traffic
+        stage = self._stage
+        traffic = self._traffic
         if traffic.is_armed:
             stage.wait(lambda: not traffic.is_armed, self._recovery)
             traffic.disarm()

@@ -59,7 +59,9 @@ class Marker:
 
     def work_for(self, trial: int | None) -> None:
         """Begin anew, for a trial or for none."""
-        self._trial, self._taking_part, self._given = trial, set(), set()
+        self._trial = trial
+        self._taking_part = set()
+        self._given = set()
         self._new_digests = set()
 
     def mark_request(

@@ -24,7 +24,9 @@ def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
     Raises:
         UsageError: it can't have trials, or one names a role or an operation that it does not have.
     """
-    trials, workload, roles = spec.plan.trials, resolved.workload, resolved.system.roles
+    trials = spec.plan.trials
+    workload = resolved.workload
+    roles = resolved.system.roles
     assert trials
     if not can(resolved.system, OWN_CLIENT) or spec.on not in backends_with(["messages"]):
         raise UsageError(

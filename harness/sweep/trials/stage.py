@@ -40,7 +40,10 @@ class Stage:
     def __init__(self, phases: Phases, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
         self.faults: list[FaultRecord] = []
         self.now = cluster.now
-        self._phases, self._cluster, self._traffic, self._script = phases, cluster, traffic, script
+        self._phases = phases
+        self._cluster = cluster
+        self._traffic = traffic
+        self._script = script
         self._idle = IdleTime(phases, cluster)
         self._kills = 0
         self._killed: dict[str, int] = {}
@@ -118,7 +121,8 @@ class Stage:
 
         The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
         """
-        phases, launches = self._phases, self._cluster.launches
+        phases = self._phases
+        launches = self._cluster.launches
         restarting = [node for node, launch in launches.items() if launch.get("restart") == "always"]
         if not self.wait(
             lambda: all(self._cluster.listening[node] for node in restarting), FIRST_WORD_SECONDS
@@ -175,7 +179,9 @@ class Stage:
         self._killed[node] = self.now()
 
     def _record(self, stopped: Stopped) -> None:
-        fault, message, now = stopped.fault, stopped.message, self.now()
+        fault = stopped.fault
+        message = stopped.message
+        now = self.now()
         began = message.sent
         if fault.strikes_reply and message.answered is not None:
             began = message.answered

@@ -55,10 +55,14 @@ class Traffic:
     def __init__(
         self, log: TrialLog, roles: Mapping[str, str], now: Callable[[], int], answer: Callable[..., None]
     ) -> None:
-        self._log, self._roles, self._now, self._answer = log, {**roles, CLIENTS: CLIENTS}, now, answer
+        self._log = log
+        self._roles = {**roles, CLIENTS: CLIENTS}
+        self._now = now
+        self._answer = answer
         self._connections: dict[tuple[str, int], Connection] = {}
         self._links: dict[tuple[str, str], RoleLink] = {}
-        self._owners, self._marker = Owners(), Marker()
+        self._owners = Owners()
+        self._marker = Marker()
         self._last_spoke: dict[str, int] = {}
         self._number: int | None = None
         """The number of the present trial."""
@@ -102,7 +106,8 @@ class Traffic:
     def start(self) -> None:
         """Note that the run's clock has begun. Whatever came while the nodes started gets the time 0."""
         for message in self._log.between:
-            message.sent, message.answered = 0, message.answered and 0
+            message.sent = 0
+            message.answered = message.answered and 0
         self._last_spoke = dict.fromkeys(self._last_spoke, 0)
         for connection in self._connections.values():
             connection.last_sent = connection.last_sent and 0
@@ -117,8 +122,11 @@ class Traffic:
 
     def begin(self, record: TrialRecord, faults: Sequence[MessageFault]) -> None:
         """Record the messages in the prepared trial, and wait for those of its faults."""
-        self._record, self._armed, self._occurrences = record, list(faults), 0
-        self._side, self._sides_of = "operation", {}
+        self._record = record
+        self._armed = list(faults)
+        self._occurrences = 0
+        self._side = "operation"
+        self._sides_of = {}
         self._repeats.clear()
         self._marker.work_for(self._number)
 
@@ -139,13 +147,15 @@ class Traffic:
             if connection.last_sent is not None and self._now() - connection.last_sent > UNFINISHED_NS:
                 self._give_up_waiting(connection)
         self._record = self._number = self._calling = None
-        self._side, self._armed = "operation", []
+        self._side = "operation"
+        self._armed = []
         self._repeats.clear()
         self._marker.work_for(None)
 
     def hand_over_to_drain(self) -> None:
         """Go on recording in the present trial, but strike no more, and let it own no further call."""
-        self._calling, self._armed = None, []
+        self._calling = None
+        self._armed = []
 
     @contextmanager
     def for_nobody(self, key: Any) -> Iterator[None]:
@@ -159,7 +169,8 @@ class Traffic:
 
     def release(self, stopped: Stopped) -> None:
         """Let the stopped message go on."""
-        self._stopped, stopped.message.released = None, self._now()
+        self._stopped = None
+        stopped.message.released = self._now()
         stopped.answer(passes=True)
 
     def drop(self, stopped: Stopped) -> None:
@@ -178,7 +189,8 @@ class Traffic:
             return
         if name not in self._connections:
             self._connections[name] = self._connect(tapped["peer"], tapped["node"])
-        connection, data = self._connections[name], base64.b64decode(tapped["data"])
+        connection = self._connections[name]
+        data = base64.b64decode(tapped["data"])
         take = self._take_reply if tapped["is_reply"] else self._take_request
         due = take(connection, data)
         self._note_if_unread(connection)
@@ -212,7 +224,8 @@ class Traffic:
             lease=request.lease,
             may_write=request.may_write,
         )
-        beside, previous = None, None
+        beside = None
+        previous = None
         if request.continues and connection.latest is not None:
             beside, previous = connection.latest.owner, connection.latest.message
         if connection.client == CLIENTS:
@@ -233,7 +246,8 @@ class Traffic:
         for opened, reply in connection.replies(data):
             message = opened.message
             if not opened.has_whole_reply:
-                message.answered, message.reply = self._now(), reply.summary
+                message.answered = self._now()
+                message.reply = reply.summary
                 message.shape = digest_of_reply(
                     reply.summary, reply.values if reply.body is None else reply.body
                 )
@@ -257,7 +271,9 @@ class Traffic:
 
     def _file(self, opened: OpenRequest, connection: Connection) -> None:
         """Record a message. One that waits, as a blocking pop does, moves to where it is answered."""
-        message, record, place = opened.message, self._record, self._log.between
+        message = opened.message
+        record = self._record
+        place = self._log.between
         if record is not None:
             place = record.others if NAMES_OTHER_KEY in message.marks else record.messages
             message.faults_before = record.struck - bool(message.fault)
@@ -270,7 +286,8 @@ class Traffic:
             connection.link.unrecorded -= 1
         else:
             opened.recorded_in[:] = [other for other in opened.recorded_in if other is not message]
-        opened.recorded_in, message.side = place, self._side_of(connection)
+        opened.recorded_in = place
+        message.side = self._side_of(connection)
         place.append(message)
 
     def _side_of(self, connection: Connection) -> Side:
@@ -287,7 +304,8 @@ class Traffic:
         """Count a message, and return the next fault if this is its point."""
         if not self._armed or self._stopped is not None or opened.is_counted or opened.message.fault:
             return None
-        point, message = self._armed[0].at, opened.message
+        point = self._armed[0].at
+        message = opened.message
         if point.is_known_by_reply != by_reply or not message.counts_for(point):
             return None
         has_usual_head = any(shape.startswith(f"{message.reply}:") for shape in point.unlike or ())
@@ -305,11 +323,14 @@ class Traffic:
         assert self._record is not None
         fault = self._armed.pop(0)
         self._record.struck += 1
-        self._occurrences, due.fault, due.message.fault = 0, None, fault.fault
+        self._occurrences = 0
+        due.fault = None
+        due.message.fault = fault.fault
         self._stopped = Stopped(fault, due.message, answer)
 
     def _give_up_waiting(self, connection: Connection) -> None:
-        record, sent = self._record, connection.last_sent
+        record = self._record
+        sent = connection.last_sent
         # A fault may cut a request in two.
         if record is not None and not record.struck and sent is not None and sent >= record.began:
             connection.give_up_waiting()

@@ -31,7 +31,8 @@ class SplitVoteWrite(RaftNode):
 
     def save_term_and_vote(self) -> None:
         """Write the term, then the vote (removes: both at once before the answer, 5.2 and figure 2)."""
-        term, vote = self.term, self.vote
+        term = self.term
+        vote = self.vote
         if self.saved.term != term:
             self.durability.term = self.persist("term", term=term, vote=None)
             self.vote = vote

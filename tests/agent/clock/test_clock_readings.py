@@ -13,7 +13,8 @@ STALL = SECOND // 100
 
 def told(monkeypatch, rate, offset, stalled=None):
     """Return the outcome for clocks that were set to the rate 2 and the offset 5, and show these."""
-    now, outcomes = 0, []
+    now = 0
+    outcomes = []
 
     def wall_of_the_agent():
         nonlocal now
@@ -23,12 +24,14 @@ def told(monkeypatch, rate, offset, stalled=None):
     time = SimpleNamespace(time_ns=wall_of_the_agent, monotonic_ns=lambda: now)
     monkeypatch.setattr(clock_readings, "time", time)
     readings = ClockReadings(SimpleNamespace(after=lambda *_: None), lambda _, each: outcomes.append(each))
-    incarnation, devices = SimpleNamespace(stopped=False), SimpleNamespace(clock=None)
+    incarnation = SimpleNamespace(stopped=False)
+    devices = SimpleNamespace(clock=None)
     readings.confirm(
         1, SimpleNamespace(incarnation=incarnation, devices=devices, tell=lambda _: True), 2.0, 5.0
     )
     for which in ("first", "second"):
-        steady, after = rate * now, now + STALL * (stalled == which)
+        steady = rate * now
+        after = now + STALL * (stalled == which)
         readings.heard(1, {"before": now, "steady": steady, "wall": steady + offset * SECOND, "after": after})
         now = after + 2 * STALL
     return outcomes

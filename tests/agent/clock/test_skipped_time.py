@@ -29,7 +29,8 @@ def clocks(tmp_path_factory):
 @pytest.fixture
 def start(clocks, tmp_path):
     """Start a program under a shell, as under a launcher. Return the shell, and the controller's clock."""
-    clock, started = clocks.clock(tmp_path.name), []
+    clock = clocks.clock(tmp_path.name)
+    started = []
     environment = {**os.environ, **clocks.environment(clock), **clock.watch()}
 
     def start(*command):
@@ -139,7 +140,8 @@ def sleep_of(start, wait_until, *command):
 
     def is_asleep():
         threads.refresh()
-        now, answers = time.monotonic_ns(), set()
+        now = time.monotonic_ns()
+        answers = set()
         for _ in range(20):
             found = threads.unproved_sleep(lambda _node: clock.sleepers(now))
             answers.add(found[1] if found else "")

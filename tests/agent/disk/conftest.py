@@ -25,7 +25,8 @@ class Mounted(Disk):
         super().__init__(folder, ["unshare", "--mount", sys.executable, "-c", FEW_DESCRIPTORS + main, "disk"])
         self.wait()
         self.path = Path(f"/proc/{self.pid}/root{folder}")
-        self._selector, self._heard = selectors.DefaultSelector(), []
+        self._selector = selectors.DefaultSelector()
+        self._heard = []
         self.listen(self._selector, self._heard.append)
 
     def triggered(self):

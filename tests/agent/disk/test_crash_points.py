@@ -48,7 +48,8 @@ def test_names_that_differ_only_by_a_hash_are_one_point_also_the_first_ones():
 
 
 def test_a_trigger_that_watches_counts_the_calls_of_its_time_and_strikes_after_it():
-    points, trigger = CrashPoints(Random(0)), DiskTrigger("t", ANY_POINT, {"watch": 5}, 0)
+    points = CrashPoints(Random(0))
+    trigger = DiskTrigger("t", ANY_POINT, {"watch": 5}, 0)
     points.ready(0.0)
     points.observe(DiskCall("create", "schema"), 1.0, unsynced_data=False)
     points.aim(trigger, 2.0)
@@ -60,7 +61,8 @@ def test_a_trigger_that_watches_counts_the_calls_of_its_time_and_strikes_after_i
 
 
 def test_a_trigger_leaves_the_files_of_narrower_points_alone():
-    points, trigger = CrashPoints(Random(0)), DiskTrigger("t", "write *", {"besides": ["*.log"]}, 0)
+    points = CrashPoints(Random(0))
+    trigger = DiskTrigger("t", "write *", {"besides": ["*.log"]}, 0)
     calls = [DiskCall("write", "7.log"), DiskCall("write", "7")]
     fired = [points.fires(trigger, call, points.observe(call, 0, unsynced_data=False), 0) for call in calls]
     assert fired == [False, True]
@@ -93,7 +95,9 @@ def strike(points, now, where):
 
 
 def test_a_point_with_one_call_in_a_hundred_gets_a_large_share_of_the_strikes():
-    points, now, hits = CrashPoints(Random(1)), 0.0, Counter()
+    points = CrashPoints(Random(1))
+    now = 0.0
+    hits = Counter()
     for _ in range(100):
         point, now = strike(points, now, {})
         hits[point] += 1
@@ -114,7 +118,8 @@ def test_calls_of_a_recovery_behind_an_open_port_are_not_waited_for_while_the_se
 
 
 def test_a_call_behind_an_unsynced_truncation_is_struck_at_once_but_only_a_few_times():
-    points, call = CrashPoints(Random(0)), DiskCall("write", "state")
+    points = CrashPoints(Random(0))
+    call = DiskCall("write", "state")
     points.ready(0.0)
     point = points.observe(call, 0.0, unsynced_data=True, truncated=True)
     trigger = DiskTrigger("t", ANY_POINT, {}, 0, latest=9.0)

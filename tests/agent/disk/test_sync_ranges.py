@@ -23,7 +23,8 @@ def msync(path):
 
 @pytest.mark.parametrize("sync", [synchronous_write, msync])
 def test_a_write_elsewhere_in_the_file_can_still_be_lost(disk, sync):
-    path, outcomes = disk.path / "file", set()
+    path = disk.path / "file"
+    outcomes = set()
     for seed in range(6):
         with path.open("wb", buffering=0) as file:
             file.write(b"." * 9 * PAGE)

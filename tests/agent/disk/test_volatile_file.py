@@ -74,7 +74,8 @@ def test_appends_survive_in_order_and_tear_at_sectors():
 
 
 def test_the_sectors_of_an_overwrite_survive_independently():
-    old, new = b"o" * 512, b"n" * 512
+    old = b"o" * 512
+    new = b"n" * 512
     assert outcomes(old * 2, lambda file: file.write(new * 2, 0)) == {
         old + old,
         old + new,

@@ -139,7 +139,8 @@ def test_named_counters_count_each_direction_and_an_accepted_packet_meets_no_lat
     ],
 )
 def test_rules_that_something_else_removed_are_noticed_and_later_ones_work(network, tmp_path, kind, removal):
-    firewall, losses = kind("splitbrain-test", UndoJournal(tmp_path)), []
+    firewall = kind("splitbrain-test", UndoJournal(tmp_path))
+    losses = []
     firewall.on_loss = losses.append
     cut = [Rule(network.addresses["a"], PORT)]
     with network.inside("c"):

@@ -251,7 +251,8 @@ def test_every_line_is_accounted_for_and_order_is_kept_whatever_policies_come_an
 @settings(deadline=None)
 @given(st.lists(policies(), max_size=4))
 def test_combining_policies_does_not_depend_on_their_order(several):
-    forwards, backwards = combine(several), combine(reversed(several))
+    forwards = combine(several)
+    backwards = combine(reversed(several))
     assert forwards.cut == backwards.cut == any(policy.cut for policy in several)
     assert forwards.delay == pytest.approx(backwards.delay)
     assert forwards.loss == pytest.approx(backwards.loss)
@@ -259,7 +260,8 @@ def test_combining_policies_does_not_depend_on_their_order(several):
 
 
 def test_the_counters_of_links_add_up():
-    first, second = Receiver(), Receiver()
+    first = Receiver()
+    second = Receiver()
     first.send(b"a")
     second.link.lay("cut", LinkPolicy(cut=True), 0)
     second.send(b"b", b"c")
@@ -287,7 +289,8 @@ def test_reordered_lines_are_overtaken_and_arrive_within_their_lateness():
 
 
 def test_a_late_duplicate_reaches_the_next_incarnation_of_its_receiver():
-    before, after = Receiver(), Receiver()
+    before = Receiver()
+    after = Receiver()
     after.link = before.link
     before.link.lay("duplicate", LinkPolicy(duplicate=1.0, lateness=1.0), 0)
     before.send(b"vote")

@@ -23,7 +23,8 @@ class Hosts:
     """The host `db` with its agent's links, which run whenever the test waits."""
 
     def __init__(self, network, folder, stack):
-        self.network, self.stack = network, stack
+        self.network = network
+        self.stack = stack
         self.loop = Loop(time.monotonic_ns)
         stack.callback(self.loop.close)
         addresses = {name: (network.addresses[name], PORT, 9) for name in ("db", "app")}

@@ -122,7 +122,8 @@ def test_a_delay_is_laid_or_said_to_be_impossible_beforehand(network, tmp_path):
 def test_neither_a_run_nor_its_clean_up_removes_the_discipline_of_another(network, tmp_path):
     shapes = [Shape(network.addresses["b"], PORT, rate=1000)]
     (tmp_path / "later").mkdir()
-    earlier, later = TrafficControl(UndoJournal(tmp_path)), TrafficControl(UndoJournal(tmp_path / "later"))
+    earlier = TrafficControl(UndoJournal(tmp_path))
+    later = TrafficControl(UndoJournal(tmp_path / "later"))
     with network.inside("a"):
         earlier.replace(shapes)
         earlier.replace([])
@@ -135,7 +136,8 @@ def test_neither_a_run_nor_its_clean_up_removes_the_discipline_of_another(networ
 
 
 def test_a_discipline_that_something_else_removed_is_noticed(network, tmp_path):
-    control, losses = TrafficControl(UndoJournal(tmp_path)), []
+    control = TrafficControl(UndoJournal(tmp_path))
+    losses = []
     control.on_loss = losses.append
     with network.inside("a"):
         for rate in (1000, 2000):

@@ -174,7 +174,8 @@ class EmulatedMachines(Machines):
         self.serve(name, command)
 
     def _initramfs(self, name: str) -> Path:
-        kernel, folder = debian_kernel(), self.folder / f"{name}-early"
+        kernel = debian_kernel()
+        folder = self.folder / f"{name}-early"
         folder.mkdir()
         modprobe = ["modprobe", "-d", kernel.parents[1], "-S", kernel.name.removeprefix("vmlinuz-")]
         needed = subprocess.check_output([*modprobe, "--all", "--show-depends", *MODULES], text=True)

@@ -12,7 +12,8 @@ SECOND = 1_000_000_000
 def answers(seed: int, drift: float, ahead: int = 5 * SECOND):
     """Return answers of a clock that drifts, over a network with random delays, and the truth at each."""
     draw = random.Random(seed)
-    read, truth = [], []
+    read = []
+    truth = []
     for number in range(60):
         sent = number * SECOND
         there, back = (round(draw.expovariate(1000) * SECOND) for _ in range(2))

@@ -121,11 +121,9 @@ def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manage
 def test_an_upload_that_fails_half_way_is_told_and_not_used(machines, monkeypatch, tmp_path, upload, mishap):
     machines.shell("h1", "mount -t tmpfs -o size=250m tmpfs /var/tmp")
     (tmp_path / "large").write_bytes(os.urandom(2_000_000))
-    test, send, pieces = (
-        PlannedTest(Supplies(Bundle(files={tmp_path / "large"})), {}, ()),
-        JsonPipe.send,
-        count(),
-    )
+    test = PlannedTest(Supplies(Bundle(files={tmp_path / "large"})), {}, ())
+    send = JsonPipe.send
+    pieces = count()
 
     def deploy():
         return check(reach([NamedHost("guest@h1", config=str(machines.config))]), 30, test)[

@@ -150,7 +150,8 @@ def leave_old_copy(layout, folder, machine):
     ],
 )
 def test_the_project_that_is_here_is_tested(equipped_machine, runs, require, name, host, login):
-    layout, folder = LAYOUTS[name], runs.folder
+    layout = LAYOUTS[name]
+    folder = runs.folder
     require(layout.program)
     if host == "old":
         leave_old_copy(layout, folder, equipped_machine)
@@ -167,7 +168,8 @@ def test_the_project_that_is_here_is_tested(equipped_machine, runs, require, nam
 @pytest.mark.nightly
 @pytest.mark.needs("cmake")
 def test_without_rights_an_old_library_is_refused_by_run_and_check_alike(equipped_machine, runs, tmp_path):
-    layout, hosts = LAYOUTS["cmake"], equipped_machine.options("guest")
+    layout = LAYOUTS["cmake"]
+    hosts = equipped_machine.options("guest")
     leave_old_copy(layout, tmp_path, equipped_machine)
     equipped_machine.shell("h1", f"mv {tmp_path}/build /installed; ldconfig -X /installed")
     build(layout, tmp_path, forgets=True)
@@ -179,7 +181,8 @@ def test_without_rights_an_old_library_is_refused_by_run_and_check_alike(equippe
 
 
 def test_without_rights_an_old_copy_is_refused_or_named(equipped_machine, runs, tmp_path):
-    layout, words = LAYOUTS["environment"], (*BRIEFLY, *equipped_machine.options("guest"))
+    layout = LAYOUTS["environment"]
+    words = (*BRIEFLY, *equipped_machine.options("guest"))
     leave_old_copy(layout, tmp_path, equipped_machine)
     build(layout, tmp_path, forgets=True)
     assert "version of shelf/__main__.py" in runs.refusal(adapter(layout, tmp_path, layout.settings), *words)
@@ -207,7 +210,8 @@ def test_all_lies_in_the_folder_where_others_cannot_read_it_and_no_secret_does(
 def test_all_lies_in_the_default_folder_and_the_former_one_is_cleaned(
     equipped_machine, runs, tmp_path, login
 ):
-    layout, hosts = LAYOUTS["package"], equipped_machine.options(login)
+    layout = LAYOUTS["package"]
+    hosts = equipped_machine.options(login)
     build(layout, tmp_path, forgets=True)
     settings = layout.settings + '\nuser = "guest"\nprepare = [["sh", "-c", "ls /var/tmp >/tmp/seen"]]'
     assert runs.verdict(adapter(layout, tmp_path, settings), *BRIEFLY, *hosts)["valid"] is False

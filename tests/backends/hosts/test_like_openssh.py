@@ -162,7 +162,8 @@ def server():
         Path("/run/sshd").mkdir(exist_ok=True)
     # The path of a socket must be short.
     with tempfile.TemporaryDirectory() as name, socket.create_server(("127.0.0.1", 0)) as listener:
-        folder, port = Path(name), listener.getsockname()[1]
+        folder = Path(name)
+        port = listener.getsockname()[1]
         words = {**make_keys(folder), "dir": folder, "port": port, "at": f"[127.0.0.1]:{port}"}
         words["agent"] = f"{folder}/agent"
         (folder / "sshd_config").write_text(SERVER.format(**words))

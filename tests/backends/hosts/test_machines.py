@@ -52,7 +52,8 @@ def test_a_service_is_uploaded_and_a_stale_copy_does_not_pass_for_it(machines, r
 
 
 def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tmp_path):
-    node, module = tmp_path / "node.py", tmp_path / "edition.py"
+    node = tmp_path / "node.py"
+    module = tmp_path / "edition.py"
     node.write_text(
         f"#!/usr/bin/env python3\nimport edition\n{(TESTS / 'maelstrom/all_workloads.py').read_text()}"
     )
@@ -172,7 +173,8 @@ def test_a_check_names_blocked_udp_and_a_second_address_and_gets_around_noexec(m
 
 
 def test_each_host_measures_its_own_load(machines, deploy, wait_until):
-    cluster, loads = deploy(logins(machines, "guest")).cluster, {}
+    cluster = deploy(logins(machines, "guest")).cluster
+    loads = {}
     cluster.measure_hosts(lambda host, load, _waited: loads.update({host: load}))
     wait_until(lambda: cluster.turn(0.1) or len(loads) == 3)
     assert all(load.share_of_core > 0 for load in loads.values())

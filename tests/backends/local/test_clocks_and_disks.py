@@ -28,7 +28,8 @@ class Deployed:
         self.exits = []
 
     def do(self, action):
-        ticket, deadline = self.cluster.perform(action), self.cluster.now() + 30 * SECOND
+        ticket = self.cluster.perform(action)
+        deadline = self.cluster.now() + 30 * SECOND
         while self.cluster.now() < deadline:
             for event in self.cluster.poll(deadline):
                 if isinstance(event, NodeExited):
@@ -47,7 +48,8 @@ def deployed(tmp_path_factory):
     """One node whose clock and disk can be set. No two tests share it, since each leaves records."""
     if os.geteuid() != 0 or device_problem():
         pytest.skip("needs root and /dev/fuse")
-    members, directory = [Member("n1", "server", "", {})], tmp_path_factory.mktemp("run") / "nodes"
+    members = [Member("n1", "server", "", {})]
+    directory = tmp_path_factory.mktemp("run") / "nodes"
     options = {"seed": 7, "needs": ("clocks", "disks", "full-disk")}
     with ProcessCluster(Local(["n1"]), stepped(RELAY, members), directory=directory, **options) as cluster:
         yield Deployed(cluster)

@@ -43,7 +43,8 @@ def cluster(tmp_path_factory, require):
 
 
 def do(cluster, action):
-    ticket, deadline = cluster.perform(action), cluster.now() + 30 * SECOND
+    ticket = cluster.perform(action)
+    deadline = cluster.now() + 30 * SECOND
     while cluster.now() < deadline:
         for event in cluster.poll(deadline):
             if isinstance(event, ActionDone) and event.ticket == ticket:

@@ -101,11 +101,9 @@ def test_a_muted_link_loses_the_question_that_got_a_stale_answer(stage):
 
 @pytest.mark.parametrize(("action", "sizes"), [("majority", {2}), ("minority", {0, 1})])
 def test_each_phase_reaches_its_own_circle(stage, action, sizes):
-    stage, peers, circles = (
-        stage(nodes=5, environment=against(action, longest=SECOND)),
-        ("n2", "n3", "n4", "n5"),
-        set(),
-    )
+    stage = stage(nodes=5, environment=against(action, longest=SECOND))
+    peers = ("n2", "n3", "n4", "n5")
+    circles = set()
     for number in range(12):
         stage.tell("n1", *[("send", peer, number) for peer in peers])
         stage.run(2.0)

@@ -304,7 +304,8 @@ def test_a_clock_that_runs_fast_fires_timers_early_and_never_jumps_back(stage):
     world.tell("n1", ("timer", "one", SECOND))
     world.tell("n2", ("timer", "one", SECOND))
     world.run(2.0)
-    fast, true = world.times("n1", "fired")[0], world.times("n2", "fired")[0]
+    fast = world.times("n1", "fired")[0]
+    true = world.times("n2", "fired")[0]
     assert fast == pytest.approx(SECOND // 2, abs=5_000_000)
     assert true == pytest.approx(SECOND, abs=5_000_000)
     wall = world.notes("n1", "fired")[0]["wall"]

@@ -60,7 +60,8 @@ def test_a_delay_is_added_to_the_latency(stage):
     lay(world, LinkPolicy(delay=0.2), ("n1", "n2"))
     world.tell("n1", ("send", "n2", 0))
     world.run(1.0)
-    sent, arrived = world.times("n1")[0], world.times("n2")[0]
+    sent = world.times("n1")[0]
+    arrived = world.times("n2")[0]
     assert arrived - sent == SECOND // 5 + MILLISECOND
 
 
@@ -80,7 +81,8 @@ def test_loss_and_duplication_hit_their_share_and_are_counted(stage):
     world.do(lay_other)
     send_many(world, 300)
     send_many(world, 300, "n1", "n3")
-    lost, doubled = 300 - len(world.tags("n2")), len(world.tags("n3")) - 300
+    lost = 300 - len(world.tags("n2"))
+    doubled = len(world.tags("n3")) - 300
     assert 60 < lost < 120
     assert 60 < doubled < 120
     counters = world.do(LinkCounters())

@@ -122,7 +122,8 @@ def test_an_interrupt_keeps_what_was_found(system, kept, tmp_path, capsys, monke
 def test_the_alarm_of_the_caller_rings_during_a_simulation_and_is_kept(wait_until):
     rung = []
     handler = lambda *_: rung.append(True)  # noqa: E731  one expression
-    before, timer = signal.signal(signal.SIGALRM, handler), signal.setitimer(signal.ITIMER_REAL, 0.2, 500)
+    before = signal.signal(signal.SIGALRM, handler)
+    timer = signal.setitimer(signal.ITIMER_REAL, 0.2, 500)
     try:
         with watching_steps():
             wait_until(lambda: rung)

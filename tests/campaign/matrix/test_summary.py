@@ -8,7 +8,8 @@ from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import Target, targets
 from splitbrain.systems.system import Bug
 
-SIM, LOCAL = Column("sim"), Column("local")
+SIM = Column("sim")
+LOCAL = Column("local")
 
 
 def outcomes(listed, **by_bug):

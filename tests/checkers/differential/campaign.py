@@ -100,7 +100,8 @@ class Campaign:
 
     def _truth(self, drawn):
         """Count a history and ask the oracle, and the whole checker now and then."""
-        truth, tally = self.histories.linearizable(drawn), self.tally
+        truth = self.histories.linearizable(drawn)
+        tally = self.tally
         tally.different += 1
         tally.valid += truth
         tally.crashed += drawn.required.bit_count() < len(drawn.calls)
@@ -170,7 +171,8 @@ def compare(name, amount, share=(0, 1)):
 
 def _go_on(name, amount, log):
     """Compare at least so many histories, with those that are in the log."""
-    campaign, total = Campaign(name), Tally()
+    campaign = Campaign(name)
+    total = Tally()
     lines = map(json.loads, log.read_text().splitlines()) if log.exists() else ()
     done = [line for line in lines if line.pop("name") == name]
     for shard in count():

@@ -169,7 +169,11 @@ class Judge:
 
 def together(batch):
     """Return one history of which each given one is a key, and where each begins, and its operations."""
-    builder, lines, bases, owned, begun = HistoryBuilder("<memory>"), [], [], [], 0
+    builder = HistoryBuilder("<memory>")
+    lines = []
+    bases = []
+    owned = []
+    begun = 0
     for number, drawn in enumerate(batch):
         bases.append(len(lines))
         processes = number * CLIENTS * (MOST + 1)

@@ -28,10 +28,14 @@ class Remembered(DataType):
     """A data type that is asked only once for each thing."""
 
     def __init__(self, data_type):
-        self.model, self.initial, self.options = data_type.model, data_type.initial, data_type.options
+        self.model = data_type.model
+        self.initial = data_type.initial
+        self.options = data_type.options
         self.operations, self.in_turns = data_type.operations, data_type.in_turns
         self.by_process = data_type.by_process
-        self.lies, self.matches, self.beginnings = data_type.lies, data_type.matches, data_type.beginnings
+        self.lies = data_type.lies
+        self.matches = data_type.matches
+        self.beginnings = data_type.beginnings
         self._ask = data_type.outcomes
         self._answers = {}
 
@@ -102,7 +106,9 @@ class Histories:
     def play(self, events, *, reuse):
         """Return the history that events make."""
         lines = lines_of(self.data_type, events, reuse=reuse)
-        running, found, done = {}, [], 0
+        running = {}
+        found = []
+        done = 0
         for position, line in enumerate(lines):
             kind, process = line["type"], line["process"]
             if kind == "invoke":
@@ -112,7 +118,9 @@ class Histories:
             number = running.pop(process)
             if kind == "ok":
                 call = found[number]
-                call[2], call[3], call[4] = line["value"], True, line.get("applied", True)
+                call[2] = line["value"]
+                call[3] = True
+                call[4] = line.get("applied", True)
                 call[8] = position
                 done |= 1 << number
             elif kind == "fail":
@@ -163,7 +171,8 @@ class Histories:
             (call.bit, call.before, self._steps[call.kind], call.kind)
             for call in sorted(drawn.calls, key=_by_return, reverse=True)
         ]
-        required, begin = drawn.required, self._beginnings(drawn)
+        required = drawn.required
+        begin = self._beginnings(drawn)
         waiting = [(0, start) for start in begin]
         seen = set(waiting)
         while waiting:
@@ -190,7 +199,8 @@ class Histories:
     def explains(self, drawn, order):
         """Tell whether calls in this order, by the positions of their invocations, are a linearization."""
         by_position = {call.invoked: call for call in drawn.calls}
-        states, placed = set(self._beginnings(drawn)), 0
+        states = set(self._beginnings(drawn))
+        placed = 0
         for position in order:
             call = by_position[position]
             if placed & call.bit or placed & call.before != call.before:

@@ -520,7 +520,9 @@ class Transactions(DataType):
     write = "w"
 
     def __init__(self, model, write, options=None):
-        self.model, self.write, self.read = model, write, "read" if write == "write" else "r"
+        self.model = model
+        self.write = write
+        self.read = "read" if write == "write" else "r"
         self.options = options or {}
         value = FRESH if write == "append" else 1
         one, other = [[write, key, value] for key in ("x", "y")]
@@ -541,7 +543,8 @@ class Transactions(DataType):
 
     def outcomes(self, state, f, value, process):
         del f, process
-        cells, told = dict(state), []
+        cells = dict(state)
+        told = []
         for kind, key, each in value:
             if kind == self.read:
                 told.append([kind, key, json.loads(cells.get(key, "null"))])
@@ -608,7 +611,8 @@ class Etcd(DataType):
 
     def outcomes(self, state, f, value, process):
         del process
-        revision, cells = state[0], {key: cell for key, *cell in state[1]}
+        revision = state[0]
+        cells = {key: cell for key, *cell in state[1]}
         changes = []
 
         def act(f, asked):

@@ -49,8 +49,12 @@ def drawn(seed):
 
 def lines_of(data_type, events, *, reuse):
     """Return the lines of the history that the events make; `reuse`: a process goes on after an info."""
-    lines, running, state, begun = [], {}, data_type.initial, 0
-    process, turns = list(range(CLIENTS)), [0] * CLIENTS
+    lines = []
+    running = {}
+    state = data_type.initial
+    begun = 0
+    process = list(range(CLIENTS))
+    turns = [0] * CLIENTS
     fresh = iter(range(1, 100))
     for client, action, choice in events:
         call = running.get(client)

@@ -64,7 +64,9 @@ ASKED = st.one_of(
 @st.composite
 def strange_lines(draw, names):
     """Draw the lines of a history whose processes alternate, and nothing else is sure."""
-    function, lines, running = st.sampled_from(names) | st.just("\n"), [], {}
+    function = st.sampled_from(names) | st.just("\n")
+    lines = []
+    running = {}
     for process in draw(st.lists(st.integers(0, 3), max_size=12)):
         line = running.pop(process, None)
         if line is None:

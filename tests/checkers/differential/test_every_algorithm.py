@@ -74,7 +74,9 @@ def test_both_oracles_agree(name):
 def test_only_linearizations_explain_a_history():
     """Each order of three calls is judged as trying all orders of that very sequence judges it."""
     histories = Histories(TYPES["register"])
-    write, read, end = (0, 0, 3), (1, 0, 0), (2, 0, 0)
+    write = (0, 0, 3)
+    read = (1, 0, 0)
+    end = (2, 0, 0)
     drawn = histories.play([write, write, read, read, end, end], reuse=False)
     first, second, third = (call.invoked for call in drawn.calls)
     assert histories.explains(drawn, (first, second, third))

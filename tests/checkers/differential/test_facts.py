@@ -223,7 +223,8 @@ def test_a_fact_is_true_where_the_witness_alone_suggests_more(seed, holds):
 @pytest.mark.slow
 @pytest.mark.seeds(fixed=300, seconds=45, least=1_500)
 def test_each_fact_of_an_explanation_is_true_of_the_whole_history(seeds):
-    met, false = Counter(), {}
+    met = Counter()
+    false = {}
     for seed in seeds:
         for name in NAMES:
             for holds, sentence, is_true in facts_about(name, seed):

@@ -45,7 +45,8 @@ class Drawn:
         self.random = random = Random(seed)
         self.name = random.choice([*STATES, *REGISTERS * 3])
         self.options = {"order": "lines", "method": random.choice(["auto", "configurations"])}
-        self.types, streams = {}, []
+        self.types = {}
+        streams = []
         keys = random.choice([[None], ["a", "b"], [1, 2], [1, "b"]])
         if self.name == "multi-register":  # its cells are what `initials` would name
             keys = [None]
@@ -94,9 +95,11 @@ class Drawn:
         for invoked, asked in ((at, line) for at, line in lines if line["type"] == "invoke"):
             later = ((at, line) for at, line in lines if at > invoked and line["process"] == asked["process"])
             returned, told = next(later, (NEVER, {"type": "info", "value": None}))
-            known, applied = told["type"] == "ok", told.get("applied", True)
+            known = told["type"] == "ok"
+            applied = told.get("applied", True)
             if told["type"] == "fail" and (asked["f"], self.options.get("failed_cas")) == ("cas", "observed"):
-                known, applied = True, False
+                known = True
+                applied = False
             elif told["type"] == "fail" or (
                 "nil_reads" in self.options and asked["value"] is told["value"] is None
             ):
@@ -142,13 +145,15 @@ def _is_sequential(data_type, calls):
     for chosen in range(1 << len(optional)):
         some = needed + [call for bit, call in enumerate(optional) if chosen >> bit & 1]
         for order in permutations(some):
-            state, latest = data_type.initial, {}
+            state = data_type.initial
+            latest = {}
             for call in order:
                 if call.invoked < latest.get(call.process, -1) or (
                     call.f == "read" and text(call.result) != state
                 ):
                     break
-                state, latest[call.process] = text(call.value) if call.f == "write" else state, call.invoked
+                state = text(call.value) if call.f == "write" else state
+                latest[call.process] = call.invoked
             else:
                 return True
     return False
@@ -160,7 +165,8 @@ def test_each_option_is_drawn_or_bears_on_no_verdict():
 
 @pytest.mark.seeds(fixed=200, seconds=30, least=1_000)
 def test_the_verdict_under_any_options_is_that_of_the_oracle(seeds, tmp_path):
-    met, path = Counter(), tmp_path / "history.jsonl"
+    met = Counter()
+    path = tmp_path / "history.jsonl"
     for seed in seeds:
         case = Drawn(seed)
         path.write_text("".join(f"{json.dumps(line)}\n" for line in case.lines))

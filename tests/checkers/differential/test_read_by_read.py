@@ -25,7 +25,8 @@ TYPES["falling counter"] = sequential_types.Counter(-1, -2)
 def test_small_histories_get_the_oracles_verdict_and_a_proof(name, seeds, monkeypatch):
     monkeypatch.setattr(banks, "MIN_CALLS", 0)
     monkeypatch.setattr(counters, "UNEQUAL_MIN_CALLS", 0)
-    orders, run = [], read_by_read.ReadByRead.run
+    orders = []
+    run = read_by_read.ReadByRead.run
     monkeypatch.setattr(
         read_by_read.ReadByRead, "run", lambda *given: orders.append(run(*given)) or orders[-1]
     )
@@ -37,7 +38,9 @@ def test_small_histories_get_the_oracles_verdict_and_a_proof(name, seeds, monkey
 
 def unequal_additions(count, clients):
     """Yield the lines of a correct counter. A tenth of the additions time out, and half of those are lost."""
-    random, total, running = Random(1), 0, {}
+    random = Random(1)
+    total = 0
+    running = {}
     while count or running:
         client = random.randrange(clients)
         if client not in running and count:
@@ -63,7 +66,8 @@ LONG = {
 
 @pytest.mark.parametrize(("model", "lines"), LONG.values(), ids=LONG)
 def test_a_long_correct_history_needs_no_general_search(model, lines):
-    history, budget = build_history(lines()), Budget(configurations=2_000_000)
+    history = build_history(lines())
+    budget = Budget(configurations=2_000_000)
     result = check_linearizable(history, model, budget=budget, method="fast")
     assert result.valid is True
     assert verify(result.certificate, history).holds is True

@@ -76,7 +76,9 @@ def test_a_view_that_forgets_something_else_would_be_found_out(monkeypatch):
 def crowd(seed, transactions=200, clients=20):
     """Return lines of so many transactions of busy clients on two keys, and then a read of the past."""
     rng = random.Random(seed)
-    lines, running, lists = [], {}, {"x": [], "y": []}
+    lines = []
+    running = {}
+    lists = {"x": [], "y": []}
     begun = 0
     while begun < transactions or running:
         client = rng.randrange(clients)

@@ -45,9 +45,11 @@ def _done(log, on):
 def _compared(on, seeds):
     """Compare a batch; where it fails, find the seeds that do."""
     try:
-        told, complaints = compare(seeds, lists=on == "lists"), []
+        told = compare(seeds, lists=on == "lists")
+        complaints = []
     except AssertionError as error:
-        told, complaints = Counter(), [str(error).splitlines()[0]]
+        told = Counter()
+        complaints = [str(error).splitlines()[0]]
     counts = {f"{level} {'holds' if holds else 'fails'}": count for (level, holds), count in told.items()}
     return {"on": on, "until": seeds.stop, "count": len(seeds), "told": counts, "complaints": complaints}
 

@@ -35,13 +35,15 @@ def compare(seeds, *, lists, least=0, assume=None, versions=False, draw=lines_of
 
     Returns how often each did.
     """
-    told, model = Counter(), ListAppend if lists else RwRegister
+    told = Counter()
+    model = ListAppend if lists else RwRegister
     for seed in seeds:
         lines = draw(seed, lists=lists)
         history = build_history(with_versions(lines, seed) if versions else lines, keyed="no")
         if OK not in history.status:
             continue  # nothing was tested
-        expected, results = holds(history, assume), {}
+        expected = holds(history, assume)
+        results = {}
         check = cache(lambda level, of=history: check_isolation(of, model, consistency=level, assume=assume))
         for level in LEVELS:
             found = check(level)
@@ -67,11 +69,12 @@ def _refuse_false_proofs(seed, history, results):
     held = [level for level, each in results.items() if each.valid]
     every = list(history.invoke)
     subsets = (every, [each for each in every if each != every[seed % len(every)]])
-    for level in set(held).difference(*(implied(each) - {each} for each in held)) if proof else ():
-        for false in (proof, *({**proof, "kind": "no-order", "transactions": some} for some in subsets)):
-            assert not verify({**false, "consistency": level}, history).holds, (
-                f"seed {seed}, {level}: {false}"
-            )
+    if proof:
+        for level in set(held).difference(*(implied(each) - {each} for each in held)):
+            for false in (proof, *({**proof, "kind": "no-order", "transactions": some} for some in subsets)):
+                assert not verify({**false, "consistency": level}, history).holds, (
+                    f"seed {seed}, {level}: {false}"
+                )
 
 
 def _compare_between(seed, check, expected):

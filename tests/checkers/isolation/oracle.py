@@ -64,7 +64,8 @@ class Transaction(NamedTuple):
 
 def transactions_of(history):
     """Return the transactions of a history, and whatever was written by those that failed."""
-    found, aborted = [], []
+    found = []
+    aborted = []
     for each in history:
         known = each.status == "ok"
         actions = each.result if known else each.value
@@ -130,7 +131,8 @@ def _is_as_stated(order, sources, assume):
         met += [(each, at, key, number) for at, (f, key, _) in enumerate(each.actions) if f != "r"]
     for (a, at_a, key_a, who_a), (b, at_b, key_b, who_b) in permutations(met, 2):
         if key_a == key_b and who_a > who_b:
-            lower, higher = a.versions[at_a], b.versions[at_b]
+            lower = a.versions[at_a]
+            higher = b.versions[at_b]
             if assume == "wfr-keys" and a is b and at_a < at_b and b.actions[at_b][0] != "r":
                 return False
             counts = assume == "linearizable-keys" or (assume == "sequential-keys" and a.process == b.process)
@@ -158,19 +160,20 @@ def _is_uncommitted_order(order, dirty):
     lists = _lists(order)
     written = {(key, value) for each in order for f, key, value in each.actions if f != "r"} | set(dirty)
     for each in order:
-        for f, key, value in each.actions if each.known else ():
-            if f != "r" or value is None:
-                continue
-            if not isinstance(value, list):
-                if (key, value) not in written:
+        if each.known:
+            for f, key, value in each.actions:
+                if f != "r" or value is None:
+                    continue
+                if not isinstance(value, list):
+                    if (key, value) not in written:
+                        return False
+                    continue
+                clean = [one for one in value if (key, one) not in dirty]
+                final = [one for one, _ in lists.get(key, ())]
+                if any((key, one) not in written for one in value) or clean != final[: len(clean)]:
                     return False
-                continue
-            clean = [one for one in value if (key, one) not in dirty]
-            final = [one for one, _ in lists.get(key, ())]
-            if any((key, one) not in written for one in value) or clean != final[: len(clean)]:
-                return False
-            if any(value.count(one) > final.count(one) + dirty.count((key, one)) for one in value):
-                return False
+                if any(value.count(one) > final.count(one) + dirty.count((key, one)) for one in value):
+                    return False
     return True
 
 
@@ -190,13 +193,14 @@ def _installed_sources(order, dirty):
 
 def _reads_own_writes(transaction):
     own = {}
-    for f, key, value in transaction.actions if transaction.known else ():
-        if f != "r":
-            own[key] = [*own.get(key, ()), value]
-        elif key in own and (
-            value[-len(own[key]) :] != own[key] if isinstance(value, list) else value != own[key][-1]
-        ):
-            return False
+    if transaction.known:
+        for f, key, value in transaction.actions:
+            if f != "r":
+                own[key] = [*own.get(key, ()), value]
+            elif key in own and (
+                value[-len(own[key]) :] != own[key] if isinstance(value, list) else value != own[key][-1]
+            ):
+                return False
     return True
 
 

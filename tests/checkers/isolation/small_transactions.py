@@ -22,7 +22,8 @@ def lines_of(seed, *, lists):
     elements = iter(range(1, 100))
     spread = random.choice((0.4, 1.5, 4.0))
     for number in range(random.randint(2, MOST)):
-        asked, told = [], []
+        asked = []
+        told = []
         seen = _older(random, len(states), stale)
         state = {key: list(held) for key, held in states[seen].items()}
         own = {}
@@ -40,7 +41,8 @@ def lines_of(seed, *, lists):
                 told.append(action)
         states.append({key: [*states[-1].get(key, ()), *own.get(key, ())] for key in KEYS})
         ends = random.choices(("ok", "info", "fail"), (16, 2, 1))[0]
-        begin, end = number - spread * random.random(), number + spread * random.random()
+        begin = number - spread * random.random()
+        end = number + spread * random.random()
         transactions.append((begin, end, ends, asked, told))
     if random.random() < 0.5:
         _garble(random, transactions, lists)
@@ -53,10 +55,15 @@ def with_unread_writes(seed, *, lists):
     One key is never read. A proof must then try the orders of its writes, and names only some transactions.
     """
     random = Random(f"unread {seed}")
-    states, transactions, elements = [dict.fromkeys(KEYS, ())], [], iter(range(1, 100))
+    states = [dict.fromkeys(KEYS, ())]
+    transactions = []
+    elements = iter(range(1, 100))
     spread = random.choice((1.0, 4.0, 9.0))
     for number in range(MOST):
-        snapshot, state, asked, told = random.choice(states[-3:]), dict(states[-1]), [], []
+        snapshot = random.choice(states[-3:])
+        state = dict(states[-1])
+        asked = []
+        told = []
         for key in random.sample(KEYS, random.randint(2, 3)):
             if key != KEYS[0] and random.random() < 0.55:
                 asked.append(["r", key, None])
@@ -68,7 +75,8 @@ def with_unread_writes(seed, *, lists):
                 told.append(action)
         states.append(state)
         ends = random.choices(("ok", "info"), (9, 1))[0]
-        begin, end = number - spread * random.random(), number + spread * random.random()
+        begin = number - spread * random.random()
+        end = number + spread * random.random()
         transactions.append((begin, end, ends, asked, told))
     return _interleaved(transactions)
 
@@ -117,7 +125,10 @@ def _interleaved(transactions):
         [(begin, number, "invoke") for number, (begin, *_) in enumerate(transactions)]
         + [(end, number, transactions[number][2]) for number, (_, end, *_) in enumerate(transactions)]
     )
-    free, processes, lines, crashed = [], {}, [], 0
+    free = []
+    processes = {}
+    lines = []
+    crashed = 0
     for _, number, kind in points:
         _, _, _, asked, told = transactions[number]
         if kind == "invoke":

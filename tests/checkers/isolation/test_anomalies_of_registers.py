@@ -138,7 +138,8 @@ def test_without_a_solver_few_combinations_are_decided_as_by_trying_all(monkeypa
         try:
             chosen = set(choices.decide())
         except NoOrderError as error:
-            core, refuted = error.reasons, refuted + 1
+            core = error.reasons
+            refuted = refuted + 1
         else:
             assert not any(chosen.issuperset(ways) for ways in both_ways)
             assert all(any(pair[::-1] in chosen for pair in clause) for clause in clauses)

@@ -39,7 +39,8 @@ def of_a_set(seed):
 
 
 def of_a_bank(seed):
-    random, lines = Random(seed), []
+    random = Random(seed)
+    lines = []
     for line in of_a_set(seed):
         if line["f"] == "add":
             lines.append({**line, "f": "transfer", "value": {"from": 0, "to": 1, "amount": 0.5}})

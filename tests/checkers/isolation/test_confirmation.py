@@ -50,7 +50,8 @@ def test_the_verifier_gets_only_the_transactions_on_the_objects_of_the_witness(m
 
 @pytest.mark.parametrize(("model", "lists"), [(ListAppend, True), (RwRegister, False)])
 def test_real_violations_are_confirmed_under_any_name_of_the_model(model, lists):
-    renamed, invalid = type("Mine", (model,), {"name": "mine"}), 0
+    renamed = type("Mine", (model,), {"name": "mine"})
+    invalid = 0
     for seed, level in enumerate([*LEVELS] * 8):
         result = check.check_isolation(
             build_history(lines_of(seed, lists=lists), keyed="no"), renamed, consistency=level

@@ -38,7 +38,8 @@ def fact(pattern):
 
 def transactions_of(lines):
     """Return the transactions by the position of their invocation."""
-    transactions, running = {}, {}
+    transactions = {}
+    running = {}
     for position, line in enumerate(lines):
         if line["type"] == "invoke":
             running[line["process"]] = position
@@ -188,7 +189,8 @@ def sentences_about(lines, model):
 @pytest.mark.slow
 @pytest.mark.seeds(fixed=400, seconds=45, least=2_000)
 def test_each_fact_about_transactions_is_true_of_the_whole_history(seeds):
-    met, false = Counter(), {}
+    met = Counter()
+    false = {}
     for seed in seeds:
         for model in (ListAppend, RwRegister):
             lines = lines_of(seed, lists=model is ListAppend)

@@ -42,7 +42,8 @@ def test_verdicts_at_different_levels_agree(kind, seeds):
 
 
 def test_a_write_that_overwrites_a_version_it_did_not_read_is_no_write_cycle():
-    first, second = [["r", "x", None], ["w", "x", 1]], [["w", "x", 2]]
+    first = [["r", "x", None], ["w", "x", 1]]
+    second = [["w", "x", 2]]
     lines = [
         {"process": 0, "type": "invoke", "f": "txn", "value": first},
         {"process": 1, "type": "invoke", "f": "txn", "value": second},

@@ -85,12 +85,15 @@ def test_each_anomaly_of_the_textbooks_has_its_name_and_breaks_the_levels_that_f
 
 def compare(seeds):
     """Hold verdicts, names and certificates to brute force."""
-    names, verdicts, databases = Counter(), Counter(), list(oracle.DATABASES)
+    names = Counter()
+    verdicts = Counter()
+    databases = list(oracle.DATABASES)
     for seed in seeds:
         random = Random(seed)
         database = random.choice(databases)
         lines = oracle.draw("", random, database)
-        history, told = build_history(lines, keyed="no"), "\n".join([f"seed {seed}", *map(json.dumps, lines)])
+        history = build_history(lines, keyed="no")
+        told = "\n".join([f"seed {seed}", *map(json.dumps, lines)])
         name = named(history)
         assert name == oracle.name(history), told
         milder = databases[: databases.index(database) + 1]
@@ -241,9 +244,12 @@ def test_a_damaged_certificate_is_rejected(field, value):
 
 def on_two_keys(random):
     """Return a history of clients that read stale rows, with the field `key`, and the same without it."""
-    keyed, plain, states = [], [], {"A": [{}], "B": [{}]}
+    keyed = []
+    plain = []
+    states = {"A": [{}], "B": [{}]}
     for value in range(1, random.randint(4, 7)):
-        process, key = random.randrange(2), random.choice("AB")
+        process = random.randrange(2)
+        key = random.choice("AB")
         row = {"A": 1, "B": 2}[key]
         if random.random() < 0.45:
             actions = [["w", row, value]]

@@ -13,11 +13,8 @@ from splitbrain.histories import read_history
 BESIDE = Path(__file__).parents[4] / "shared" / "corpus"
 CORPUS = Path(os.environ.get("SPLITBRAIN_CORPUS", BESIDE))
 MANIFEST = CORPUS / "manifest.json"
-ENTRIES = [
-    entry
-    for entry in (json.loads(MANIFEST.read_text()) if MANIFEST.is_file() else ())
-    if "strongest" in entry
-]
+LISTED = json.loads(MANIFEST.read_text()) if MANIFEST.is_file() else []
+ENTRIES = [entry for entry in LISTED if "strongest" in entry]
 WEAK = ("read-committed", "read-atomic", "causal")
 
 pytestmark = pytest.mark.skipif(

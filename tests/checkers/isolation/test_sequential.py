@@ -14,13 +14,13 @@ from splitbrain.histories import build_history
 
 
 def small_history(seed):
-    random, lines = Random(seed), []
-    values, keys = [None, *range(random.choice((1, 2, 6)))], "xy"[: random.randint(1, 2)]
+    random = Random(seed)
+    lines = []
+    values = [None, *range(random.choice((1, 2, 6)))]
+    keys = "xy"[: random.randint(1, 2)]
     for _ in range(random.randint(2, 8)):
-        f, kind = (
-            random.choice(("read", "write", "write", "cas")),
-            random.choice(["ok"] * 5 + ["fail", "info"]),
-        )
+        f = random.choice(("read", "write", "write", "cas"))
+        kind = random.choice(["ok"] * 5 + ["fail", "info"])
         value = [random.choice(values), random.choice(values)] if f == "cas" else random.choice(values)
         line = {"process": random.randrange(3), "f": f, "key": random.choice(keys), "value": value}
         refused = {"applied": False} if f == "cas" and kind == "ok" and random.random() < 0.3 else {}
@@ -41,10 +41,12 @@ def is_sequential(history, initial, failed_cas):
     def goes_on(left, held):
         pending = [operations[number] for number in sorted(left) if is_done(operations[number])]
         for number in left:
-            each, state = operations[number], dict(held)
+            each = operations[number]
+            state = dict(held)
             if any(other.process == each.process and other.invoke < each.invoke for other in pending):
                 continue
-            found, applied = state.get(each.key, initial), each.applied and each.status != "fail"
+            found = state.get(each.key, initial)
+            applied = each.applied and each.status != "fail"
             if each.f == "read" and found != each.result:
                 continue
             if each.f == "cas" and (found == each.value[0]) != applied:
@@ -108,10 +110,14 @@ def test_so_are_those_of_new_histories(seeds):
 
 def with_stale_reads(seed, count):
     """Jepsen's register test against a store whose replicas lag: five values, five clients, some timeouts."""
-    random, states, lines = Random(seed), [None], []
-    processes, seen = list(range(5)), [0] * 5
+    random = Random(seed)
+    states = [None]
+    lines = []
+    processes = list(range(5))
+    seen = [0] * 5
     for _ in range(count):
-        client, f = random.randrange(5), random.choice(("read", "write", "cas"))
+        client = random.randrange(5)
+        f = random.choice(("read", "write", "cas"))
         value = [random.randrange(5), random.randrange(5)] if f == "cas" else random.randrange(5)
         kind = "fail" if f == "cas" and states[-1] != value[0] else "ok"
         if f == "read":
@@ -119,7 +125,8 @@ def with_stale_reads(seed, count):
             value = states[seen[client]]
         elif kind == "ok":
             states.append(value[1] if f == "cas" else value)
-            seen[client], kind = len(states) - 1, "info" if random.random() < 0.05 else "ok"
+            seen[client] = len(states) - 1
+            kind = "info" if random.random() < 0.05 else "ok"
         line = {"process": processes[client], "f": f, "value": value}
         lines += [{**line, "type": "invoke", "value": None if f == "read" else value}, {**line, "type": kind}]
         processes[client] += 5 * (kind == "info")

@@ -14,7 +14,9 @@ from splitbrain.histories import build_history
 
 def stale_readers(random, count, *, lag, stale_writers=0.0, keys=4):
     """Return a serializable history, unless some writers read an old snapshot as the readers do."""
-    states, lines, running = [{}], [], {}
+    states = [{}]
+    lines = []
+    running = {}
     for value in range(count):
         process = random.randrange(6)
         lines += [running.pop(process)] if process in running else []
@@ -24,7 +26,8 @@ def stale_readers(random, count, *, lag, stale_writers=0.0, keys=4):
         ]
         is_reader = all(action[0] == "r" for action in actions)
         is_stale = is_reader or random.random() < stale_writers
-        seen, written = random.choice(states[-lag:]) if is_stale else states[-1], {}
+        seen = random.choice(states[-lag:]) if is_stale else states[-1]
+        written = {}
         for action in actions:
             if action[0] == "w":
                 written[action[1]] = action[2]

@@ -321,7 +321,8 @@ def test_the_memory_is_looked_at_again_a_hundredth_of_a_second_later():
 def test_a_sooner_budget_ends_with_the_first_of_both():
     time = [0.0]
     budget = Budget(timeout=10, clock=lambda: time[0])
-    soon, late = budget.sooner(5), budget.sooner(50)
+    soon = budget.sooner(5)
+    late = budget.sooner(50)
     time[0] = 6.0
     assert (soon.ended, late.ended, budget.ended) == (True, False, False)
     time[0] = 10.0

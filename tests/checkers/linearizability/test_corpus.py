@@ -19,11 +19,8 @@ CORPUS = Path(os.environ.get("SPLITBRAIN_CORPUS", BESIDE))
 MANIFEST = CORPUS / "manifest.json"
 ASKED_FOR = {"set-full": "grow-set"}
 """Models that say the same as the one that is guessed."""
-ENTRIES = [
-    entry
-    for entry in (json.loads(MANIFEST.read_text()) if MANIFEST.is_file() else ())
-    if entry["model"] in MODELS and "valid" in entry
-]
+LISTED = json.loads(MANIFEST.read_text()) if MANIFEST.is_file() else []
+ENTRIES = [entry for entry in LISTED if entry["model"] in MODELS and "valid" in entry]
 
 pytestmark = pytest.mark.skipif(
     not ENTRIES, reason="the corpus is absent: set SPLITBRAIN_CORPUS, or put it at ../shared/corpus"

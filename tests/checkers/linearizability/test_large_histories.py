@@ -56,7 +56,8 @@ def from_nowhere(rng):
     ]
     calls += [("read", rng.choice(found)) for _ in range(rng.randrange(1, 4))]
     rng.shuffle(calls)
-    lines, running = [], []
+    lines = []
+    running = []
     while calls or running:
         if calls and (not running or rng.random() < 0.6):
             f, value = calls.pop()
@@ -160,7 +161,8 @@ def test_kinds_by_patterns_are_those_that_the_model_describes_one_by_one(model, 
     for seed in range(300):
         rng = random.Random(seed)
         numbers = [1, 2, 1.0, 2.5, 2**70, -0.0, 0.0, 7, 8, 9, True, float("inf"), float("nan")]
-        values, lines = [None, *rng.sample(numbers if "insert" in model.functions else ODD, 3)], []
+        values = [None, *rng.sample(numbers if "insert" in model.functions else ODD, 3)]
+        lines = []
         for _ in range(12):
             f = rng.choice(model.functions)
             value = rng.choice(values[f in ("enqueue", "push", "insert") :]) if f != "append" else "text"
@@ -171,7 +173,8 @@ def test_kinds_by_patterns_are_those_that_the_model_describes_one_by_one(model, 
             ended = {"type": rng.choice(("ok", "ok", "ok", "info", "fail")), "value": result}
             ended["applied"] = rng.random() < (0.7 if f == "cas" else 0.99)
             lines += [{**line, "type": "invoke", "value": value}, {**line, **ended}]
-        history, asked = build_history(lines), semantics(seed, model.name)
+        history = build_history(lines)
+        asked = semantics(seed, model.name)
         monkeypatch.setattr(described, "MANY_KINDS", 0)
         by_patterns = in_columns(history, model(), asked)
         monkeypatch.setattr(described, "MANY_KINDS", 10**9)
@@ -183,7 +186,8 @@ def test_kinds_by_patterns_are_those_that_the_model_describes_one_by_one(model, 
 def test_compiled_and_uncompiled_the_verdict_and_its_proof_are_the_same(small):
     for seed in range(200):
         name, lines = draw(small, seed)
-        history, asked = build_history(lines), semantics(seed, name)
+        history = build_history(lines)
+        asked = semantics(seed, name)
         one = check_linearizable(history, MODELS[name], **asked, large=0)
         with kernels.uncompiled():
             other = check_linearizable(history, MODELS[name], **asked, large=0)
@@ -196,7 +200,8 @@ def test_compiled_and_uncompiled_the_verdict_and_its_proof_are_the_same(small):
 def test_every_verdict_on_a_large_history_has_a_certificate_that_the_verifier_accepts(small):
     for seed in range(50000, 53000):
         name, lines = draw(small, seed)
-        history, asked = build_history(lines), semantics(seed, name)
+        history = build_history(lines)
+        asked = semantics(seed, name)
         result = check_linearizable(history, MODELS[name], **asked, large=0)
         plain = check_linearizable(history, MODELS[name], **asked, large=10**9)
         assert result.valid == plain.valid, (seed, lines)
@@ -278,9 +283,11 @@ def test_calls_in_arrays_get_the_verdict_of_calls_in_lists(seed, method, monkeyp
     from splitbrain.checkers.linearizability import calls
     from splitbrain.checkers.models import CasRegister
 
-    lines, state = [], [None, None]
+    lines = []
+    state = [None, None]
     for number in range(300):
-        key, value = number % (1 + seed % 2), number % (1000 if seed < 4 else 130)
+        key = number % (1 + seed % 2)
+        value = number % (1000 if seed < 4 else 130)
         stale = seed in (2, 3, 5) and number == 200
         for f, asked, told in (("write", value, value), ("read", None, state[key] if stale else value)):
             lines.append({"process": 0, "type": "invoke", "f": f, "key": key, "value": asked})

@@ -41,7 +41,9 @@ def test_a_fast_algorithm_that_refutes_wrongly_is_overruled(monkeypatch):
 
 def bank(timeouts, *, off_by=0, key=None):
     """Transfers that time out, and a read that has seen every third."""
-    random, calls, balances = Random(1), [], dict.fromkeys("abcd", 0)
+    random = Random(1)
+    calls = []
+    balances = dict.fromkeys("abcd", 0)
     for number in range(timeouts):
         source, target = random.sample("abcd", 2)
         calls.append(
@@ -91,7 +93,8 @@ def test_a_hard_key_is_put_off_until_the_others_are_decided():
 
 
 def test_minimising_ends_with_the_time_limit_however_slow_a_trial_is(monkeypatch):
-    now, trials = [0], []
+    now = [0]
+    trials = []
 
     def slowly(*arguments, **named):
         now[0] += 1

@@ -50,7 +50,8 @@ def one_by_one(*calls):
 
 def test_of_a_long_history_the_evidence_shows_the_few_calls_that_matter():
     rng = random.Random(1)
-    calls, largest = [], 0
+    calls = []
+    largest = 0
     for _ in range(300):
         number = rng.randrange(1000)
         largest = max(largest, number)

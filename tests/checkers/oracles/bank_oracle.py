@@ -36,7 +36,8 @@ def draw(model, random):
     def lie(call, told):
         if call["f"] != "read":
             return told
-        amount, (source, target) = random.randrange(1, 3), random.sample(list(told), 2)
+        amount = random.randrange(1, 3)
+        (source, target) = random.sample(list(told), 2)
         return {
             **told,
             source: told[source] - amount,

@@ -13,8 +13,12 @@ def play(random, request, serve, *, operations, clients=3, lie=None, pace=1.0, t
     result, or raises `LookupError` to refuse. `lie(fields, result)` returns another result. A call that timed
     out may take effect at any later time, or never.
     """
-    lines, running, late, now = [], {}, [], 0
-    process, lies = list(range(clients)), random.choice([0, 1, 1, 2])
+    lines = []
+    running = {}
+    late = []
+    now = 0
+    process = list(range(clients))
+    lies = random.choice([0, 1, 1, 2])
     while operations or running:
         now += round(random.random() * pace * SECOND) + 1
         client = random.randrange(clients)

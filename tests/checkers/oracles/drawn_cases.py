@@ -77,7 +77,8 @@ def draw_cases(sources, seed, count):
 
 def _garbled(lines, random):
     """Give an operation, or a step of a transaction, the result of another one of its kind."""
-    lines, places = deepcopy(lines), []
+    lines = deepcopy(lines)
+    places = []
     for line in (line for line in lines if line["type"] == "ok" and "value" in line):
         if line["f"] == "txn" and isinstance(line["value"], list):
             places += [(step[0], step, -1) for step in line["value"] if step[0] in ("r", "rp", "lock")]
@@ -90,7 +91,8 @@ def _garbled(lines, random):
 
 
 def _check(case):
-    history, budget = build_history(case["lines"], keyed="no"), Budget(configurations=CONFIGURATIONS)
+    history = build_history(case["lines"], keyed="no")
+    budget = Budget(configurations=CONFIGURATIONS)
     return check_history(history, MODELS[case["model"]], budget=budget, **case["options"])
 
 
@@ -105,7 +107,9 @@ def verdicts(case):
 
 
 def _verdicts_of_property(case):
-    name, history, notes = case["property"], build_history(case["lines"], keyed="no"), {}
+    name = case["property"]
+    history = build_history(case["lines"], keyed="no")
+    notes = {}
     for moment, (node, kind, fields, again) in enumerate(case["notes"]):
         of_node = notes.setdefault(node, [])
         of_node.append(NodeNote(node, len(of_node), moment, kind, fields, again))

@@ -18,8 +18,10 @@ RELATIONS = {"=": operator.eq, "!=": operator.ne, "<": operator.lt, ">": operato
 
 def serve(state, f, asked):
     """Return the answer and the state afterwards. Raises `LookupError` for a read of a future revision."""
-    revision, before = state[0], dict(state[1])
-    keys, changed = dict(before), []
+    revision = state[0]
+    before = dict(state[1])
+    keys = dict(before)
+    changed = []
 
     def act(f, asked):
         if f == "put":
@@ -90,7 +92,8 @@ def allows(_model, history):
 
 
 def draw(_model, random):
-    state, values = (1, ()), count(1)
+    state = (1, ())
+    values = count(1)
     # Each history has only some features: the fast path gives up at others, and would hardly be tested.
     has = {
         name

@@ -12,7 +12,10 @@ MODELS = (
 
 
 def draw(model, random):
-    numbers, held, counts, is_stamped = count(1), [], {"0": 0, "1": 0}, random.random() < 0.5
+    numbers = count(1)
+    held = []
+    counts = {"0": 0, "1": 0}
+    is_stamped = random.random() < 0.5
 
     as_date = random.random() < 0.5
 
@@ -85,20 +88,22 @@ def draw(model, random):
         random.randrange(2, 4) if model == "g2" else random.randrange(4, 7 if "keys" in model else 12)
     )
     lines = play(random, request, serve, operations=operations, clients=2, lie=lie)
-    for process in (98, 99) if model == "strong-read" else ():
-        last = {
-            "process": process,
-            "f": "strong-read",
-            "value": [each for each in held if random.random() < 0.95],
-        }
-        lines += [{**last, "type": "invoke", "value": None}, {**last, "type": "ok"}]
+    if model == "strong-read":
+        for process in (98, 99):
+            last = {
+                "process": process,
+                "f": "strong-read",
+                "value": [each for each in held if random.random() < 0.95],
+            }
+            lines += [{**last, "type": "invoke", "value": None}, {**last, "type": "ok"}]
     return lines
 
 
 def allows(model, history):
     history = history.as_written()
     ok = [each for each in history if each.status == "ok"]
-    reads, changes = [each for each in ok if each.f == "read"], [each for each in ok if "read" not in each.f]
+    reads = [each for each in ok if each.f == "read"]
+    changes = [each for each in ok if "read" not in each.f]
     writes = {each.value: each for each in history if each.f == "write"}
     if model == "monotonic-rows" and _has_revived_row(history, reads, changes):
         return False
@@ -107,12 +112,15 @@ def allows(model, history):
 
 def _has_revived_row(history, reads, adds):
     known = {add.result["val"] for add in adds}
-    for read in reads if known else ():
-        unknown = [
-            each for each in history if (each.f, each.status) == ("add", "info") and each.invoke < end(read)
-        ]
-        if len({row["val"] for row in read.result if row["val"] > min(known)} - known) > len(unknown):
-            return True
+    if known:
+        for read in reads:
+            unknown = [
+                each
+                for each in history
+                if (each.f, each.status) == ("add", "info") and each.invoke < end(read)
+            ]
+            if len({row["val"] for row in read.result if row["val"] > min(known)} - known) > len(unknown):
+                return True
     return False
 
 

@@ -16,7 +16,9 @@ LOGS = ("k", "k", 7)
 
 
 def draw(_model, random):
-    logs, positions, values = {"k": [], "7": []}, {}, count(1)
+    logs = {"k": [], "7": []}
+    positions = {}
+    values = count(1)
 
     def request(_client):
         if random.random() < 0.1:
@@ -33,7 +35,8 @@ def draw(_model, random):
             kept = map(str, call["value"]) if call["f"] == "assign" else ()
             positions[process] = {name: own[name] for name in kept if name in own}
             return call["value"]
-        committed, told = {name: log[:] for name, log in logs.items()}, []
+        committed = {name: log[:] for name, log in logs.items()}
+        told = []
         for action in call["value"]:
             if action[0] == "send":
                 log = logs[str(action[1])]
@@ -49,15 +52,14 @@ def draw(_model, random):
     def lie(call, result):
         if call["f"] in ("assign", "rewind"):
             return result
-        place, near = random.randrange(len(result)), random.randrange(6)
+        place = random.randrange(len(result))
+        near = random.randrange(6)
         if result[place][0] == "send":
             told = [*result[place][:2], [near, call_value(result[place][2])]]
         else:
             name = random.choice(list(logs))
-            entries, other = (
-                result[place][1][name],
-                random.choice([*logs[name], [near, random.randrange(1, 8)]]),
-            )
+            entries = result[place][1][name]
+            other = random.choice([*logs[name], [near, random.randrange(1, 8)]])
             wrong = [entries[1:], entries[:-1], entries[::-1], [*entries, other], entries[:1] + entries[2:]]
             told = ["poll", {**result[place][1], name: random.choice(wrong)}]
         return [*result[:place], told, *result[place + 1 :]]
@@ -108,7 +110,8 @@ def _logs(history, name, committed, polls):
         return []
     logs = []
     for order in _ordered(sends):
-        log, last = [], -1
+        log = []
+        last = -1
         for offsets, value, writer, _ in order:
             last = min(offsets) if offsets else last + Fraction(1, 100)
             log.append((last, value, writer))
@@ -122,7 +125,8 @@ def _ordered(sends):
     placed = sorted((send for send in sends if send[0]), key=lambda send: min(send[0]))
     free = [send for send in sends if not send[0]]
     for places in permutations(range(len(sends)), len(free)):
-        rest, at = iter(placed), dict(zip(places, free, strict=True))
+        rest = iter(placed)
+        at = dict(zip(places, free, strict=True))
         order = [at.get(place) or next(rest) for place in range(len(sends))]
         if not any(
             one[2] is two[2] and one[3] > two[3] for place, one in enumerate(order) for two in order[place:]
@@ -159,7 +163,8 @@ def _explains(history, logs, polls):
 def _consumes(history, name, log, polls, latest):
     entries = [entry[:2] for entry in log]
     seen = {entry for _, found in polls for entry in found[name]}
-    position, rewound = {}, {}
+    position = {}
+    rewound = {}
     for one in history:
         if one.f in ("assign", "rewind") and one.status == "ok":
             is_kept = name in map(str, one.value)

@@ -14,7 +14,9 @@ TTL = 4
 
 
 def draw(_model, random):
-    deadlines, numbers, keys = {}, count(), []
+    deadlines = {}
+    numbers = count()
+    keys = []
 
     def request(_client):
         if not keys or random.random() < 0.1:
@@ -32,7 +34,8 @@ def draw(_model, random):
             key for key, deadline in deadlines.items() if deadline < seconds and random.random() < 0.8
         ]:
             del deadlines[key]
-        f, key = call["f"], call.get("key")
+        f = call["f"]
+        key = call.get("key")
         if f == "leased-keys":
             return sorted(deadlines) or random.choice([[], None])
         if f == "revoke":
@@ -46,7 +49,8 @@ def draw(_model, random):
             return sorted({*(result or ())} ^ {random.choice([*keys * 9, "other"])})
         return not result if call["f"] == "renew" else result
 
-    operations, pace = random.randrange(6, 16), random.choice([0.3, 0.7])
+    operations = random.randrange(6, 16)
+    pace = random.choice([0.3, 0.7])
     lines = play(random, request, serve, operations=operations, clients=2, lie=lie, pace=pace)
     last = {
         "process": 99,

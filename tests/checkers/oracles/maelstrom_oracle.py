@@ -11,7 +11,9 @@ MODELS = ("echo", "unique-ids", *SETS, *SUMS, "counter-bounds", *QUEUES)
 
 
 def draw(model, random):
-    held, numbers, total = [], count(), random.randrange(3, 9)
+    held = []
+    numbers = count()
+    total = random.randrange(3, 9)
     add = {"broadcast": "broadcast"}.get(model, "enqueue" if model in QUEUES else "add")
     read = "dequeue" if model in QUEUES else "read"
 

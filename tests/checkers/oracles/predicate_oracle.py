@@ -54,7 +54,8 @@ def scope(action):
 
 def run(action, view):
     """Return an action with its result (None if it fails), its writes, and the rows that are its items."""
-    kind, hits = action[0], [row for row in scope(action) if selects(action, row, view.get(row))]
+    kind = action[0]
+    hits = [row for row in scope(action) if selects(action, row, view.get(row))]
     if kind in ("w", "insert"):
         return None if hits and kind == "insert" else action, [(str(action[1]), action[2])], scope(action)
     if kind == "r":
@@ -69,7 +70,8 @@ def run(action, view):
 
 def random_program(random, digits):
     def action():
-        key, where = random.choice([1, 1, 1, 3, 3, 2, 2, 4]), random.choice(PREDICATES)
+        key = random.choice([1, 1, 1, 3, 3, 2, 2, 4])
+        where = random.choice(PREDICATES)
         kind = random.choices(["r", "rp", "lock", "count", *WRITES], [5, 5, 1, 2, 5, 1, 1, 3, 1])[0]
         value = 10 * random.randint(1, 3) + next(digits) if kind in ("w", "insert", "update") else None
         made = {"r": ["r", key, None], "delete": ["delete", key], "update": ["update", where, value, None]}
@@ -81,11 +83,15 @@ def random_program(random, digits):
 
 def draw(_model, random, database=None):
     """Return a history of two to four transactions, between an `init` and a final read."""
-    database, digits = database or random.choice(list(DATABASES)), (n % 9 + 1 for n in count())
+    database = database or random.choice(list(DATABASES))
+    digits = (n % 9 + 1 for n in count())
     programs = [random_program(random, digits) for _ in range(random.choice([2, 2, 3, 3, 4]))]
     turns = [number for number, each in enumerate(programs) for _ in range(len(each) + 1)]
     lines = [{"process": 9, "type": kind, "f": "init", "value": INITIAL} for kind in ("invoke", "ok")]
-    states, open_, ended, idle = [INITIAL], {}, set(), []
+    states = [INITIAL]
+    open_ = {}
+    ended = set()
+    idle = []
     if database != "serial" and random.random() < 0.9:
         random.shuffle(turns)
     for number in (each for each in turns if each not in ended):
@@ -106,8 +112,9 @@ def draw(_model, random, database=None):
             view = dict(states[snapshot if stale or database in ("snapshot", "last writer wins") else -1])
             if database == "any version" and not stale:
                 view = {row: random.choice(states).get(row) for row in ROWS}
-            for other in open_.values() if database == "dirty" else ():
-                view.update(other[3])
+            if database == "dirty":
+                for other in open_.values():
+                    view.update(other[3])
             view.update(() if database == "forgetful" and random.random() < 0.5 else writes)
             result, written, _ = (action, [], []) if action[0] == "undone" else run(action, view)
             if database == "lying" and action[0] == "rp" and random.random() < 0.5:
@@ -164,7 +171,8 @@ class Behaviour(NamedTuple):
         return self._replace(extras=self.extras | set(extras))
 
 
-SERIAL, SNAPSHOT = Behaviour(), Behaviour("snapshot", "all")
+SERIAL = Behaviour()
+SNAPSHOT = Behaviour("snapshot", "all")
 COMMITTED = Behaviour("any").plus("forgets")
 UNCOMMITTED = COMMITTED.plus("intermediate", "aborted", "uncommitted")
 _BASES = {"read-uncommitted": UNCOMMITTED, "read-committed": COMMITTED, "snapshot-isolation": SNAPSHOT}
@@ -216,15 +224,18 @@ def name(history):  # noqa: PLR0911  one for each kind of name
     ):
         return "G-nonadjacent"
     found = next((name for name, behaviour in NAMES.items() if explains(behaviour, history)), "garbage-read")
-    for each in committed if found == "G-single" else ():
-        own = {
-            action[2]
-            for action in each.result
-            if action[0] in ("w", "insert", "update") and _may_write(action)
-        }
-        others = {pair for action in each.result for pair in _returned(action) if pair[1] not in {None, *own}}
-        if len(dict(others)) < len(others):
-            return "non-repeatable-read"
+    if found == "G-single":
+        for each in committed:
+            own = {
+                action[2]
+                for action in each.result
+                if action[0] in ("w", "insert", "update") and _may_write(action)
+            }
+            others = {
+                pair for action in each.result for pair in _returned(action) if pair[1] not in {None, *own}
+            }
+            if len(dict(others)) < len(others):
+                return "non-repeatable-read"
     return found
 
 
@@ -253,7 +264,10 @@ class _Run:
     """One order of commits. `states` has the rows before the first of them, and after each."""
 
     def __init__(self, behaviour, history, order):
-        self.behaviour, self.extras, self.history, self.order = behaviour, behaviour.extras, history, order
+        self.behaviour = behaviour
+        self.extras = behaviour.extras
+        self.history = history
+        self.order = order
 
     def precedes(self, first, second):
         is_bound = "time" in self.extras or ("session" in self.extras and first.process == second.process)
@@ -279,7 +293,8 @@ class _Run:
         return any(self.goes_on([*states, _State({**states[-1], **dict(each)}, each)]) for each in every)
 
     def steps(self, own, action, states, snapshot, writes, read, ghosts):
-        rows, mine = scope(action), dict(writes)
+        rows = scope(action)
+        mine = dict(writes)
         for at in range(snapshot, len(states)) if self.behaviour.sees == "snapshots" else [snapshot]:
             changed = {row for state in states[at + 1 :] for row, _ in state.written} - mine.keys()
             is_free = rows[0] in changed and states[-1].get(rows[0]) is None
@@ -326,7 +341,8 @@ class _Run:
 
     def values(self, own, action, states, at, writes, row):
         """Return the values in which a statement may take a row as an item."""
-        extras, mine = self.extras, [value for written, value in writes if written == row]
+        extras = self.extras
+        mine = [value for written, value in writes if written == row]
         if mine and "forgets" not in extras:
             return {mine[-1]}
         if own.f == "final-read":
@@ -340,11 +356,13 @@ class _Run:
             found = {state.get(row) for state in visible} | _deleted(row, visible[1:])
             if "intermediate" in extras:
                 found |= {value for state in states for written, value in state.written if written == row}
-        for other in self.history if "aborted" in extras else ():
-            for each in (other.result or other.value) if other.f == "txn" else ():
-                write = each[1] if each[0] == "undone" else each
-                is_aborted = each[0] == "undone" or other.status == "fail"
-                is_open = "uncommitted" in extras and other != own and own.f == "txn"
-                if _may_write(write) and row in scope(write) and (is_aborted or is_open):
-                    found.add(write[2] if write[0] in ("w", "insert", "update") else None)
+        if "aborted" in extras:
+            for other in self.history:
+                if other.f == "txn":
+                    for each in other.result or other.value:
+                        write = each[1] if each[0] == "undone" else each
+                        is_aborted = each[0] == "undone" or other.status == "fail"
+                        is_open = "uncommitted" in extras and other != own and own.f == "txn"
+                        if _may_write(write) and row in scope(write) and (is_aborted or is_open):
+                            found.add(write[2] if write[0] in ("w", "insert", "update") else None)
         return found | set(mine)

@@ -46,7 +46,8 @@ def allows_jobs(history, _notes):
 
 
 def draw_timestamps(random):
-    given, ids = [[0, 0]], count()
+    given = [[0, 0]]
+    ids = count()
 
     def request(_client):
         return random.choice([{"f": "stamp", "value": random.choice([None, *given])}] * 3 + [{"f": "id"}])
@@ -72,7 +73,8 @@ def allows_timestamps(history, _notes):
     def step(served, call):
         if call.f == "id":
             return [served | {("id", call.result, 0)}] * (("id", call.result, 0) not in served)
-        node, time = call.result["node"], tuple(call.result["time"])
+        node = call.result["node"]
+        time = tuple(call.result["time"])
         nearest_true_time = min(max(time[0], EPOCH + call.time), EPOCH + call.end_time)
         is_legal = (
             abs(time[0] - nearest_true_time) <= call.result["error"]
@@ -87,10 +89,12 @@ def allows_timestamps(history, _notes):
 
 
 def draw_requests(random):
-    keys, notes = count(), []
+    keys = count()
+    notes = []
 
     def serve(_process, call, _seconds):
-        key, server = call["key"], random.choice("ab")
+        key = call["key"]
+        server = random.choice("ab")
         changes = random.choices(["ejected", "readmitted", "started"], k=random.randrange(2))
         notes.extend(("balancer", kind, {"server": server}, False) for kind in changes)
         notes.append(("balancer", "routed", {"key": key, "to": server}, False))
@@ -125,7 +129,8 @@ def allows_requests(history, notes):
 
 
 def draw_locks(random):
-    turns, locks = Counter(), [random.choice("aab") for _ in range(3)]
+    turns = Counter()
+    locks = [random.choice("aab") for _ in range(3)]
 
     def request(client):
         turns[client] += 1
@@ -163,7 +168,8 @@ def allows_locks(history, _notes):
 
 
 def draw_queue(random):
-    jobs, notes = count(), []
+    jobs = count()
+    notes = []
 
     def serve(_process, call, _seconds):
         job = random.choices([call["value"], "job-9"], [15, 1])[0]

@@ -81,8 +81,10 @@ def test_no_oracle_shares_code_with_what_it_judges():
 @patch.object(banks, "MIN_CRASHED_TRANSFERS", 0)
 def compare(model, seeds):
     """Return how often each pair of verdict and truth came up, after checking that none contradicts."""
-    oracle, counts = ORACLES[model], Counter()
-    is_exact, options = getattr(oracle, "EXACT", True), getattr(oracle, "OPTIONS", {}) | LIMIT
+    oracle = ORACLES[model]
+    counts = Counter()
+    is_exact = getattr(oracle, "EXACT", True)
+    options = getattr(oracle, "OPTIONS", {}) | LIMIT
     for seed in seeds:
         lines = oracle.draw(model, Random(f"{model} {seed}"))
         history = build_history(lines, keyed="no")
@@ -132,21 +134,18 @@ def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
 @pytest.mark.seeds(fixed=800, seconds=60)
 @pytest.mark.parametrize("name", properties.ORACLES)
 def test_a_property_and_the_verifier_agree_with_the_oracle(name, seeds):
-    (draw, allows), promise, counts = (
-        properties.ORACLES[name],
-        registry.find("promises", name).value(),
-        Counter(),
-    )
+    (draw, allows) = properties.ORACLES[name]
+    promise = registry.find("promises", name).value()
+    counts = Counter()
     for seed in seeds:
         lines, noted = draw(Random(f"{name} {seed}"))
-        history, notes = build_history(lines, keyed="no"), {}
+        history = build_history(lines, keyed="no")
+        notes = {}
         for moment, (node, kind, fields, again) in enumerate(noted):
             own = notes.setdefault(node, [])
             own.append(NodeNote(node, len(own), moment, kind, fields, again))
-        result, truth = (
-            decide(promise, Run((), history, notes, epoch=properties.EPOCH)),
-            allows(history, noted),
-        )
+        result = decide(promise, Run((), history, notes, epoch=properties.EPOCH))
+        truth = allows(history, noted)
         told = "\n".join([f"seed {seed}: {result.reason}", *map(json.dumps, [*lines, *noted])])
         assert result.valid == truth or "nothing was tested" in result.reason, told
         kept = {"kind": "promise-kept", "promise": name, "notes": {node: len(notes[node]) for node in notes}}

@@ -33,10 +33,12 @@ def problem_of(case):
     )
     name = case["oracle"]
     if name in ORACLES:
-        model, options = MODELS[name](), getattr(ORACLES[name], "OPTIONS", {})
+        model = MODELS[name]()
+        options = getattr(ORACLES[name], "OPTIONS", {})
         is_valid = ORACLES[name].allows(name, history)
     else:
-        model, options = MODELS[TYPES[name].model](), TYPES[name].options
+        model = MODELS[TYPES[name].model]()
+        options = TYPES[name].options
         is_valid = linearizable(TYPES[name], calls_of(history))
     model, initial = model.starting(options.get("initial", model.initial))
     columns = normalise(history, model, initial, keyed=False)

@@ -15,7 +15,10 @@ KEYS = ("w/a", "w/a", "w/b", "x")
 
 
 def draw(_model, random):
-    log, watches, values, opened = [], {}, count(1), set()
+    log = []
+    watches = {}
+    values = count(1)
+    opened = set()
     revision = 1
 
     def request(client):
@@ -30,7 +33,8 @@ def draw(_model, random):
 
     def serve(process, call, _seconds):
         nonlocal revision
-        key, value = call.get("key"), call["value"]
+        key = call.get("key")
+        value = call["value"]
         if call["f"] == "watch":
             watches[process] = key, value or revision + 1
             return value
@@ -131,14 +135,15 @@ class _Given:
     """A watch or poll as its client saw it end. `lost` means that it timed out."""
 
     def __init__(self, operation):
-        self.f, self.key, self.value, self.result = (
-            operation.f,
-            operation.key,
-            operation.value,
-            operation.result,
-        )
-        self.process, self.invoke, self.complete = operation.process, operation.invoke, operation.complete
-        self.status, self.lost = "ok", operation.status == "info"
+        self.f = operation.f
+        self.key = operation.key
+        self.value = operation.value
+        self.result = operation.result
+        self.process = operation.process
+        self.invoke = operation.invoke
+        self.complete = operation.complete
+        self.status = "ok"
+        self.lost = operation.status == "info"
 
 
 def _watched(log, reached, watch, call):
@@ -151,7 +156,8 @@ def _watched(log, reached, watch, call):
     elif call.lost:
         yield reached, (key, may, None, seen)
     elif isinstance(call.result, dict):
-        oldest, needed = call.result["compacted"], seen[-1][0] + 1 if seen else may
+        oldest = call.result["compacted"]
+        needed = seen[-1][0] + 1 if seen else may
         if oldest is None or oldest > needed:
             yield max(reached, (oldest or 0) - 1), None
     else:

@@ -55,7 +55,8 @@ class Story:
             for kind, time in zip(("job-start", "job-end"), span, strict=True)
             if node == worker and time is not None
         )
-        notes, seen = [], 0
+        notes = []
+        seen = 0
         for line, (time, kind, job, lock) in enumerate(events):
             seen = max(seen, time + random.randint(0, lag))
             notes.append(NodeNote(worker, line, seen, kind, {"job": job, "lock": lock}, margin=seen - time))
@@ -81,7 +82,8 @@ class Story:
 @pytest.mark.every_push
 @pytest.mark.parametrize("name", PROPERTIES)
 def test_each_verdict_is_what_really_happened(name):
-    promise, verdicts = registry.find("promises", name).make(), set()
+    promise = registry.find("promises", name).make()
+    verdicts = set()
     for seed in range(120):
         lag = seed % 2 * 300
         story = Story(Random(seed), lag)

@@ -119,7 +119,8 @@ def exact_false_alarms(weights, count):
     last = count - grids.sum(axis=0)
     counts = [*grids, np.maximum(last, 0)]
     strayed = sum((got - share) ** 2 / share for got, share in zip(counts, shares, strict=True))
-    low, high = 0.0, 1000.0
+    low = 0.0
+    high = 1000.0
     while high - low > 1e-9:
         middle = (low + high) / 2
         low, high = (low, middle) if probability(middle, servers) < SIGNIFICANCE_LEVEL else (middle, high)

@@ -97,7 +97,8 @@ def test_numbers_and_truths_are_different_values():
     assert checked(chosen("a", 1), chosen("b", True)).valid is False
 
 
-VALUES, KEYS = st.sampled_from([1, True, None]), st.sampled_from("xy")
+VALUES = st.sampled_from([1, True, None])
+KEYS = st.sampled_from("xy")
 NOTES = st.lists(
     st.one_of(st.builds(each, st.sampled_from("ab"), VALUES, key=KEYS) for each in (proposed, chosen)),
     min_size=1,

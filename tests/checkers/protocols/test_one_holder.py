@@ -18,7 +18,8 @@ BOTH_WROTE = "8a 8r 8w 8x 9a 9r 9w 9x "
 
 def checked(script):
     """Check steps such as `1w` (process 1 writes), `1w-` (it fails), `1a?` (taken), `1w(` and `1w)`."""
-    lines, numbers = [], count(1)
+    lines = []
+    numbers = count(1)
     for step in script.split():
         f = WORDS[step[1]]
         line = {
@@ -74,7 +75,8 @@ def test_a_lock_that_never_changed_hands_tested_nothing():
 
 
 def test_checker_and_verifier_agree_on_random_schedules():
-    random, verdicts = Random(1), set()
+    random = Random(1)
+    verdicts = set()
     for _ in range(200):
         ahead = {process: [f"{process}{f}{end}" for f in "arwx" for end in "()"] for process in (1, 2, 3)}
         steps = []

@@ -136,7 +136,8 @@ OPERATIONS = st.lists(
 @given(OPERATIONS)
 def test_checker_and_verifier_agree_on_any_history(operations):
     """Operations overlap: one that is held back ends before the next one of its process."""
-    lines, held = [], {}
+    lines = []
+    held = {}
     for process, f, key, value, how, late in operations:
         lines += [held.pop(process)] if process in held else []
         line = {"process": process, "f": f, "key": key}

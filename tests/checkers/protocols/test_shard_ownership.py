@@ -16,9 +16,11 @@ def checked(*claims):
     notes: dict[str, list[NodeNote]] = {}
     for time, (node, *shards) in enumerate(claims):
         own = notes.setdefault(node, [])
-        kind, fields = "owns", {"group": node[0], "shards": shards}
+        kind = "owns"
+        fields = {"group": node[0], "shards": shards}
         if shards and isinstance(shards[0], int):
-            kind, fields = "took-effect", {"group": node[0], "client": "c", "msg_id": shards[0]}
+            kind = "took-effect"
+            fields = {"group": node[0], "client": "c", "msg_id": shards[0]}
         own.append(NodeNote(node, len(own), time, kind, fields))
     result = decide(ShardOwnership(), Run(members=(), operations=(), notes=notes))
     verification = verify_notes(result.certificate, notes)

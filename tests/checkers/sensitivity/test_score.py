@@ -136,7 +136,8 @@ def test_work_is_bounded(small):
 
 def test_other_data_types_are_corrupted_by_what_their_models_allow():
     rng = random.Random(4)
-    lines, held = [], []
+    lines = []
+    held = []
     for number in range(60):
         take = bool(held) and rng.random() < 0.5
         f, value, result = ("dequeue", None, held.pop(0)) if take else ("enqueue", number, number)
@@ -273,7 +274,8 @@ def test_what_is_caught_where_the_bug_was_not_followed_to_its_end_is_caught_wher
         history, proof = _valid(small, seed, operations=14, crash=0.1, **profile)
         replay, trial = _trial(history, proof)
         for call in replay.mutators:
-            place, told = replay.places[call], ("lost", call, "")
+            place = replay.places[call]
+            told = ("lost", call, "")
             monkeypatch.setattr(mutations, "MAX_RECOMPUTED_CALLS", 2)
             short = replay._from(place + 1, replay.states[place], *told)
             monkeypatch.setattr(mutations, "MAX_RECOMPUTED_CALLS", 300)
@@ -309,7 +311,8 @@ def test_a_score_ends_with_the_budget_of_the_check(small):
 @pytest.mark.parametrize("reads", [3, 4, 9])
 def test_a_comparison_may_fail_before_at_or_after_the_end_of_what_is_measured(monkeypatch, reads):
     monkeypatch.setattr(sensitivity, "MAX_OPERATIONS", 4)
-    read, cas = {"process": 0, "f": "read", "value": None}, {"process": 0, "f": "cas", "value": [1, 2]}
+    read = {"process": 0, "f": "read", "value": None}
+    cas = {"process": 0, "f": "cas", "value": [1, 2]}
     a_read = [{**read, "type": "invoke"}, {**read, "type": "ok"}]
     a_cas = [{**cas, "type": "invoke"}, {**cas, "type": "ok", "applied": False}]
     history = build_history(a_read * reads + a_cas + a_read)

@@ -153,7 +153,8 @@ def _certificates(data_type, history, rng):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", GROWING)
 def test_no_filtered_refutation_of_a_linearizable_history_is_accepted(name):
-    data_type, rng = TYPES[name], random.Random(name)
+    data_type = TYPES[name]
+    rng = random.Random(name)
     accepted = looked_at = seed = 0
     for truth, wanted in ((True, 40), (False, 4)):
         found = 0

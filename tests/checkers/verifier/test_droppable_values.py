@@ -79,7 +79,8 @@ def histories(draw, most=4):
     size = draw(st.integers(2, most))
     operations = [draw(STACK) for _ in range(size)]
     ends = [draw(st.sampled_from(["ok", "ok", "ok", "info"])) for _ in range(size)]
-    lines, begun = [], set()
+    lines = []
+    begun = set()
     for number in draw(st.permutations([*range(size), *range(size)])):
         f, value, result = operations[number]
         if number not in begun:

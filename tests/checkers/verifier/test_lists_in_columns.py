@@ -19,7 +19,10 @@ pytestmark = pytest.mark.skipif(not is_compiled(scan_lines), reason="only the co
 
 def drawn(rng):
     """Return the lines of overlapping transactions, and the positions of those that ran, in their order."""
-    lines, order, lists, running = [], [], {}, {}
+    lines = []
+    order = []
+    lists = {}
+    running = {}
     for process in rng.choices(range(3), k=14):
         if process not in running:
             asked = [
@@ -30,7 +33,8 @@ def drawn(rng):
             lines.append({"process": process, "type": "invoke", "f": "txn", "value": running[process][1]})
             continue
         position, asked = running.pop(process)
-        kind, told = rng.choice(["ok", "ok", "ok", "fail", "info"]), []
+        kind = rng.choice(["ok", "ok", "ok", "fail", "info"])
+        told = []
         if kind != "fail":
             order.append(position)
             for does, key, value in asked:
@@ -44,7 +48,8 @@ def drawn(rng):
 def tampered(rng, order):
     yield order
     for _ in range(6):
-        other, place = list(order), rng.randrange(len(order) + 1)
+        other = list(order)
+        place = rng.randrange(len(order) + 1)
         moved = (
             other.pop(rng.randrange(len(other))) if other and rng.random() < 0.7 else rng.randrange(-1, 15)
         )

@@ -134,7 +134,9 @@ def small_valid(written):
     """Draw a history whose operations took effect one by one; some of them never returned."""
 
     def draw(rng):
-        lines, crashed, state = [], [], None
+        lines = []
+        crashed = []
+        state = None
         pending = []
         for process in range(rng.randrange(4, 12)):
             if pending and rng.random() < 0.5:

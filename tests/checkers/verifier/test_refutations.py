@@ -149,7 +149,8 @@ def long_history(written, last):
     """Twenty writes by two processes in overlapping pairs, each read, then a read of `last`."""
     lines = []
     for round_ in range(10):
-        one, two = 2 * round_, 2 * round_ + 1
+        one = 2 * round_
+        two = 2 * round_ + 1
         lines += [
             (0, "invoke", "write", one),
             (1, "invoke", "write", two),

@@ -42,7 +42,8 @@ def histories(draw, operation, most=4):
     size = draw(st.integers(2, most))
     operations = [draw(operation) for _ in range(size)]
     ends = [draw(st.sampled_from(["ok", "ok", "ok", "info", "fail"])) for _ in range(size)]
-    lines, begun = [], set()
+    lines = []
+    begun = set()
     for number in draw(st.permutations([*range(size), *range(size)])):
         f, value, result = operations[number]
         if number not in begun:
@@ -131,7 +132,8 @@ def test_no_window_on_a_linearizable_key_is_refuted(written, refuted_by, lineari
 @BOUNDED
 @given(histories(KV, most=7))
 def test_the_plain_walk_finds_an_order_exactly_if_there_is_one(written, order_of, linearizable, lines):
-    history, claim = written(*lines), read_claim(order_of(model="kv"))
+    history = written(*lines)
+    claim = read_claim(order_of(model="kv"))
     tasks = [task(claim, operation) for operation in history if operation.status != "fail"]
     order = exhaust(tasks, dict.fromkeys(registers_of(tasks)), Budget())
     assert (order is not None) is linearizable(history)

@@ -42,7 +42,8 @@ def test_a_shape_is_recognised_and_its_verdict_is_proved(tmp_path, model):
     *calls, words = SHAPES[model]
     for word, valid in zip(words, (True, False), strict=True):
         file = written(tmp_path, calls, word)
-        guessed, named = splitbrain.check(file), splitbrain.check(file, model)
+        guessed = splitbrain.check(file)
+        named = splitbrain.check(file, model)
         is_withheld = valid and model in SHARED_SHAPES
         if is_withheld:
             assert (guessed.model, guessed.valid) == (model, "unknown")
@@ -72,7 +73,8 @@ def test_a_shape_that_other_programs_share_passes_only_if_its_model_is_named():
         for f, asked, told in calls
         for kind, value in (("invoke", asked), ("ok", told))
     ]
-    guessed, named = splitbrain.check(lines), splitbrain.check(lines, "comments")
+    guessed = splitbrain.check(lines)
+    named = splitbrain.check(lines, "comments")
     assert (guessed.valid, named.valid) == ("unknown", True)
     assert "--model comments" in guessed.reason
     assert "1 read lacked an acknowledged write" in named.reason

@@ -71,7 +71,8 @@ ADDS = [op(0, "add", 1), op(0, "add", 2)]
 SENT = [send("a", 0), send("b", 2), send("c", 3)]
 A, B, C = (0, "a"), (2, "b"), (3, "c")
 QUEUED = [op(0, "enqueue", 1), op(0, "enqueue", 2), op(1, "dequeue", None, 2)]
-EMPTY, UNANSWERED = op(1, "final-dequeue"), op(2, "dequeue", end="info")
+EMPTY = op(1, "final-dequeue")
+UNANSWERED = op(2, "dequeue", end="info")
 CASES = {
     "echo": {
         "plain or in a message": (
@@ -302,7 +303,8 @@ def test_a_forged_anomaly_is_refused(forged):
 @pytest.mark.parametrize("padding", [0, 500])
 def test_a_timed_out_transaction_that_was_polled_in_part_is_torn(padding, tmp_path):
     """The offsets come from the line of the timeout: also in a large file, and in a converted one."""
-    asked, told = [["send", "l", "x"], ["send", "k", "a"]], [["send", "l", [0, "x"]], ["send", "k", [0, "a"]]]
+    asked = [["send", "l", "x"], ["send", "k", "a"]]
+    told = [["send", "l", [0, "x"]], ["send", "k", [0, "a"]]]
     both = op(1, "poll", [["poll"]], [["poll", {"l": [[0, "x"]], "k": [[2, "b"]]}]])
     operations = [op(0, "txn", asked, told, "info"), send("b", 2, 2), both, *[poll(3)] * padding]
     file = tmp_path / "history.jsonl"

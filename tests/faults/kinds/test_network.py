@@ -46,7 +46,8 @@ def test_each_bad_link_is_bad_in_its_own_way(faults):
 
 
 class Flaky(LinkFault):
-    name, summary = "flaky", "slow and lossy at once"
+    name = "flaky"
+    summary = "slow and lossy at once"
 
     def policy(self):
         return LinkPolicy(delay=0.3, loss=0.1)

@@ -31,7 +31,8 @@ def entries(previous, entries, term=3):
 
 
 def test_a_heartbeat_is_of_one_family_with_the_next_and_entries_are_not():
-    first, second = entries(4, []), entries(5, [])
+    first = entries(4, [])
+    second = entries(5, [])
     assert said(first).family == said(second).family
     full = entries(4, [[3, None], [3, None]])
     assert said(full).family != said(first).family

@@ -35,7 +35,8 @@ def test_the_same_seed_gives_the_same_case():
 
 def test_a_bug_changes_nothing_of_what_is_drawn():
     for seed in range(20):
-        sane, mutated = draw_case("kv", (), seed), draw_case("kv", ("ack-before-sync",), seed)
+        sane = draw_case("kv", (), seed)
+        mutated = draw_case("kv", ("ack-before-sync",), seed)
         assert replace(sane, bugs=("ack-before-sync",)) == mutated
 
 
@@ -53,7 +54,8 @@ def test_every_plan_can_be_carried_out(raft, drawn):
 
 @pytest.mark.slow
 def test_crash_points_and_stray_messages_name_what_there_is(raft, drawn):
-    labels, types = dict(raft.vocabulary.labels), dict(raft.vocabulary.messages)
+    labels = dict(raft.vocabulary.labels)
+    types = dict(raft.vocabulary.messages)
     for case in drawn:
         for point in case.crash_points:
             assert point.node in case.names
@@ -99,7 +101,8 @@ def test_another_fault_reshuffles_nothing_else():
     large = open_space("raft", (), Limits(faults=("kill", "pause", "power-cut")))
     plans = 0
     for seed in range(50):
-        one, other = draw(small, seed), draw(large, seed)
+        one = draw(small, seed)
+        other = draw(large, seed)
         parts = ("members", "workload", "settings", "concurrency", "rate", "operation_timeout", "environment")
         assert [getattr(one, part) for part in parts] == [getattr(other, part) for part in parts]
         assert one.plan.duration == other.plan.duration
@@ -184,7 +187,8 @@ def test_draws_keep_to_their_distributions():
 @pytest.mark.slow
 def test_parts_of_a_case_can_be_drawn_from_numbers_of_their_own(raft):
     seeds = dict.fromkeys(PARTS, 5)
-    case, other = draw(raft, seeds), draw(raft, {**seeds, "network": 8})
+    case = draw(raft, seeds)
+    other = draw(raft, {**seeds, "network": 8})
     assert other.environment.network != case.environment.network
     environment = replace(other.environment, network=case.environment.network)
     assert replace(other, environment=environment) == case

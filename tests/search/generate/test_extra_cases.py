@@ -27,7 +27,8 @@ def test_a_slow_link_delays_one_direction_until_the_network_settles():
     ],
 )
 def test_a_bug_is_found_in_a_case_that_the_correct_system_passes(system, bug, kind):
-    broken, correct = open_space(system, (bug,), Limits()), open_space(system, (), Limits())
+    broken = open_space(system, (bug,), Limits())
+    correct = open_space(system, (), Limits())
     cases = (case for seed in range(150) for case in extra_cases(broken, seed))
     case = next(case for case in cases if kind in summarise(broken, case, {})[0].kinds)
     assert summarise(correct, case, {})[0].verdict == "valid"

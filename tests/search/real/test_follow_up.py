@@ -42,7 +42,8 @@ def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch
     machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}
     for name in machine:
         monkeypatch.setattr(runs, name, partial(machine.get, name))
-    capacity, answers = runs.Capacity(None), []
+    capacity = runs.Capacity(None)
+    answers = []
     for demand in demands:
         machine["monotonic"] += 2
         machine["_idle_seconds"] += 2 * (2 - demand)
@@ -71,7 +72,8 @@ def test_calm_runs_win_a_cluster_back_and_more_are_needed_after_each_setback(mon
     clock = count(step=2)
     monkeypatch.setattr(runs, "monotonic", partial(next, clock))
     monkeypatch.setattr(runs, "_idle_seconds", lambda: runs.cores() * next(clock))
-    usual, capacity = prepare(RunOptions(f"{TOY}:Toy", "local", faults=())).spec, runs.Capacity(None)
+    usual = prepare(RunOptions(f"{TOY}:Toy", "local", faults=())).spec
+    capacity = runs.Capacity(None)
     for needed in (2, 4):
         capacity.back_off(2, RunOptions("toy"), usual, has_served=False)
         for _ in range(needed):
@@ -82,7 +84,8 @@ def test_calm_runs_win_a_cluster_back_and_more_are_needed_after_each_setback(mon
 
 def test_a_load_that_starved_the_machine_is_halved():
     usual = prepare(RunOptions(f"{TOY}:Toy", "local", faults=(), rate=100, concurrency=6)).spec
-    capacity, heavy = runs.Capacity(None), RunOptions("toy", rate=1000, concurrency=18)
+    capacity = runs.Capacity(None)
+    heavy = RunOptions("toy", rate=1000, concurrency=18)
     assert capacity.fitted(heavy, usual) == heavy
     capacity.back_off(1, heavy, usual, has_served=True)
     assert capacity.fitted(heavy, usual) == RunOptions("toy", rate=500, concurrency=9)

@@ -82,8 +82,10 @@ def test_a_serial_driver_overlaps_no_other_driver_and_is_not_starved():
     options = {
         "commands": [["n1", f"t/{kind}_x"] for kind in ("serial_driver", "parallel_driver", "anytime")]
     }
-    generator, random = gen.lift(TestCommands().generator(options, Random(1))), Random(2)
-    running, together = {}, set()
+    generator = gen.lift(TestCommands().generator(options, Random(1)))
+    random = Random(2)
+    running = {}
+    together = set()
     for _ in range(500):
         free = sum(1 << thread for thread in range(4) if thread not in running)
         context = gen.Context(0, free, 15, (0, 1, 2, 3), random.getrandbits(64))

@@ -10,7 +10,9 @@ from splitbrain.servers import Servers
 class Store(Servers):
     """One server with a set of numbers, kept on disk in the way that `style` names."""
 
-    nodes, port, workloads = 1, 8400, ("set",)
+    nodes = 1
+    port = 8400
+    workloads = ("set",)
     settings = {"style": "log"}
     tolerates = ("kill", "pause", "power-cut", "slow-disk", "full-disk", "disk-error")
     defaults = {"time_limit": 20, "rate": 50, "concurrency": 2, "on": "local"}

@@ -309,6 +309,7 @@ class Handler(socketserver.StreamRequestHandler):
 if __name__ == "__main__":
     address, style = sys.argv[1:]
     time.sleep(0.2)  # with Python's own start, a restart takes about 0.3 s
-    store, lock = (CORRECT.get(style) or BROKEN[style][0])(), threading.Lock()
+    store = (CORRECT.get(style) or BROKEN[style][0])()
+    lock = threading.Lock()
     socketserver.ThreadingTCPServer.allow_reuse_address = True
     socketserver.ThreadingTCPServer((address, PORT), Handler).serve_forever()

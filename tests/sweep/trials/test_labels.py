@@ -95,7 +95,8 @@ def test_a_stream_that_comes_byte_by_byte_has_the_same_labels(name):
 @pytest.mark.parametrize("name", NAMES)
 @given(st.lists(st.tuples(st.integers(0, 300), st.integers(0, 4), st.binary(max_size=8))), st.integers(1, 90))
 def test_a_damaged_stream_raises_nothing_and_gives_only_printable_labels(name, edits, piece):
-    stream, reader = bytearray(stream_of(name)), ConnectionReader()
+    stream = bytearray(stream_of(name))
+    reader = ConnectionReader()
     for position, removed, inserted in edits:
         stream[position : position + removed] = inserted
     for start in range(0, len(stream), piece):
@@ -187,7 +188,8 @@ def test_commands_that_come_together_are_one_step_which_knows_its_lease():
 
 @pytest.mark.parametrize("cut", [1, 2])
 def test_a_transaction_of_redis_is_the_same_step_however_it_is_split_into_writes(cut):
-    commands, reader = [resp(b"MULTI"), resp(b"SET", b"a", b"1"), resp(b"EXEC")], ConnectionReader()
+    commands = [resp(b"MULTI"), resp(b"SET", b"a", b"1"), resp(b"EXEC")]
+    reader = ConnectionReader()
     assert reader.request(b"".join(commands[:cut])).sets_up
     assert reader.request(b"".join(commands[cut:])).label == "MULTI; SET a; EXEC"
     _, reply = reader.replies(b"+OK\r\n+QUEUED\r\n*-1\r\n")
@@ -195,7 +197,8 @@ def test_a_transaction_of_redis_is_the_same_step_however_it_is_split_into_writes
 
 
 def test_long_statements_that_differ_in_the_middle_keep_different_labels():
-    reader, columns = reader_after("PostgreSQL"), b"column, " * 100
+    reader = reader_after("PostgreSQL")
+    columns = b"column, " * 100
     labels = {reader.request(postgres(b"Q", columns + word + columns)).label for word in (b"a", b"b")}
     assert len(labels) == 2
     assert max(map(len, labels)) <= MAX_LABEL_CHARACTERS

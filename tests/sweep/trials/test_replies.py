@@ -8,11 +8,14 @@ from splitbrain.sweep.trials.labels import resp as wire_format
 from splitbrain.sweep.trials.labels.connection import ConnectionReader
 from tests.sweep.trials.test_labels import SECRET, SSL_REQUEST, STARTUP, postgres, resp
 
-READY, SYNC, FLUSH = postgres(b"Z", b"I"), postgres(b"S", b""), postgres(b"H", b"")
+READY = postgres(b"Z", b"I")
+SYNC = postgres(b"S", b"")
+FLUSH = postgres(b"H", b"")
 LOGIN = [(">", SSL_REQUEST), ("<", b"N"), (">", STARTUP), ("<", postgres(b"R", bytes(4)) + READY)]
 ROW = postgres(b"D", b"\0\1" + len(SECRET).to_bytes(4) + SECRET)
 PARSED = postgres(b"1", b"") + postgres(b"2", b"")
-COPY_IN, ROWS = postgres(b"G", bytes(3)), postgres(b"d", b"a\n") + postgres(b"c", b"")
+COPY_IN = postgres(b"G", bytes(3))
+ROWS = postgres(b"d", b"a\n") + postgres(b"c", b"")
 GET = b"GET /a HTTP/1.1\r\nHost: a\r\n"
 
 
@@ -103,7 +106,9 @@ EXCHANGES = {
 
 def play(exchange, size=10_000):
     """Return the reader, and for each write the requests or replies, without those of the set-up."""
-    reader, is_step, results = ConnectionReader(), [], []
+    reader = ConnectionReader()
+    is_step = []
+    results = []
     for direction, data, *_ in exchange:
         results.append([])
         for piece in (data[start : start + size] for start in range(0, len(data), size)):
@@ -170,7 +175,8 @@ def test_only_some_empty_replies_prove_that_nothing_changed(words, data, changed
 
 
 def test_a_long_command_that_comes_in_pieces_is_parsed_once(monkeypatch):
-    take, calls = wire_format.RespReader._take_element, []
+    take = wire_format.RespReader._take_element
+    calls = []
     monkeypatch.setattr(wire_format.RespReader, "_take_element", lambda self: calls.append(1) or take(self))
     _, [[request]] = play([(">", resp(b"MSET", *[b"key"] * 2000))], size=90)
     assert request.label == "MSET key"

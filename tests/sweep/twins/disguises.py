@@ -142,7 +142,8 @@ class Copying(Kit):
 class Pooled(Kit):
     def __init__(self):
         super().__init__()
-        self.idle, self.client = [], None
+        self.idle = []
+        self.client = None
 
     @contextmanager
     def database(self):
@@ -210,7 +211,8 @@ def relay_to(server):
 
     def serve():
         while True:
-            near, far = listener.accept()[0], socket.create_connection(server)
+            near = listener.accept()[0]
+            far = socket.create_connection(server)
             for end in (near, far):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             in_the_background(copy, near, far, 23)
@@ -303,7 +305,8 @@ class RoutedInserts(Kit):
             db.run("COMMIT")
 
     def route(self, db, table, columns):
-        names, values = ", ".join(columns), ", ".join(f"NEW.{column}" for column in columns)
+        names = ", ".join(columns)
+        values = ", ".join(f"NEW.{column}" for column in columns)
         body = f"BEGIN INSERT INTO {table} ({names}) VALUES ({values}); RETURN NULL; END"
         db.run(f"CREATE TABLE all_{table} AS SELECT {names} FROM {table} LIMIT 0")
         db.run(f"CREATE FUNCTION to_{table}() RETURNS trigger LANGUAGE plpgsql AS '{body}'")
@@ -471,7 +474,8 @@ class NoDoubleClicks(Kit):
         super().begin(program)
 
     def perform(self, operation, key):
-        sql, name = self.has_tables, f"click:{key}"
+        sql = self.has_tables
+        name = f"click:{key}"
         with self.database() if sql else self.redis() as store:
             if not (store.run(self.claim, key) if sql else store.set(name, 1, nx=True, px=400)):
                 raise RuntimeError("a request for this key is running")
@@ -485,7 +489,8 @@ class NoDoubleClicks(Kit):
 class RetryBudget(Kit):
     """Connections are checked before use. Against retry storms, a node allows one retry in 30 s."""
 
-    attempt, next_retry = local(), 0
+    attempt = local()
+    next_retry = 0
 
     def perform(self, operation, key):
         def afresh(key):
@@ -528,7 +533,9 @@ class OneWriterAtATime(Kit):
 
     def __init__(self):
         super().__init__()
-        self.turnstile, self.turn, self.running = Lock(), ExitStack(), 0
+        self.turnstile = Lock()
+        self.turn = ExitStack()
+        self.running = 0
 
     def begin(self, program):
         self.has_tables = bool(program.tables)
@@ -574,7 +581,8 @@ class NumbersInBlocks(Kit):
     block = 3
 
     def begin(self, program):
-        self.gives_numbers, self.spare = program.gives_numbers, deque()
+        self.gives_numbers = program.gives_numbers
+        self.spare = deque()
         super().begin(program)
 
     def perform(self, operation, key):
@@ -591,7 +599,8 @@ class NumbersInBlocks(Kit):
 class NoRetryWhenSlow(Kit):
     """A quick failure is tried again. A slow one suggests an overloaded database, so the request gives up."""
 
-    quick, request = 0.2, local()
+    quick = 0.2
+    request = local()
 
     def perform(self, operation, key):
         def watched(key):

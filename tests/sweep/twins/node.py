@@ -17,15 +17,18 @@ program = getattr(programs, name)(kit, bug=os.environ["BUG"] == "1")
 
 
 class Handler(BaseHTTPRequestHandler):
-    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
 
     def do_POST(self):
         _, operation, key = self.path.split("/")
         try:
-            status, body = 200, json.dumps(kit.perform(getattr(program, operation), key)).encode()
+            status = 200
+            body = json.dumps(kit.perform(getattr(program, operation), key)).encode()
         except Exception:  # noqa: BLE001  each driver has errors of its own
             traceback.print_exc()
-            status, body = 500, b"error"
+            status = 500
+            body = b"error"
         kit.answer(self.wfile, status, body)
 
 

@@ -23,7 +23,8 @@ class Program:
     """Whether each result is a number that has only to be unique."""
 
     def __init__(self, kit, *, bug):
-        self.kit, self.bug = kit, bug
+        self.kit = kit
+        self.bug = bug
 
     def set_up(self):
         with self.kit.database() as db:

@@ -53,7 +53,8 @@ class Twin(NamedTuple):
 
 def drawn():
     """Return pairs of a correct and a broken twin. Each disguise is given to a pair in turn."""
-    random, twins = Random(SEED), []
+    random = Random(SEED)
+    twins = []
     every = [(group, kind) for group, kinds in GROUPS.items() for kind in kinds]
     for program, (own_group, own) in zip(cycle(PROGRAMS), cycle(every), strict=False):
         if len(twins) >= max(MIN_TWINS, 2 * len(every)):
@@ -74,7 +75,8 @@ def is_out_of_time(verdict, seconds):
 
 
 def sweep(twin, folder, seconds=MOST_SECONDS):
-    kit, system = kit_with(twin.disguises), f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
+    kit = kit_with(twin.disguises)
+    system = f"{Path(twin_adapters.__file__)}:{twin.program.__name__}"
     role = "worker" if "worker" in twin.program.nodes else "app"
     done = splitbrain(
         *("explore", system, "--sweep", "--fail-fast", "--json", "--faults", twin.program.shown_by),

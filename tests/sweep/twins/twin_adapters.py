@@ -10,7 +10,8 @@ from splitbrain.servers import ServerRole, Servers
 from splitbrain.systems import Broken, Promise
 from splitbrain.workloads import Workload
 
-APP, POSTGRESQL = ServerRole(2, port=8000, after="store"), ServerRole(port=5432, user="postgres")
+APP = ServerRole(2, port=8000, after="store")
+POSTGRESQL = ServerRole(port=5432, user="postgres")
 
 
 def posting(operation):
@@ -23,7 +24,8 @@ def posting(operation):
 
 class Twin(Servers):
     nodes = {"app": APP, "store": POSTGRESQL}
-    path, settings = ("$PATH", "/usr/lib/postgresql/*/bin"), {"bug": False, "disguises": "none"}
+    path = ("$PATH", "/usr/lib/postgresql/*/bin")
+    settings = {"bug": False, "disguises": "none"}
     defaults = {"operation_timeout": 20}
     bill, create, draw, pay, ship, submit = map(posting, ("bill", "create", "draw", "pay", "ship", "submit"))
 
@@ -53,40 +55,33 @@ class Twin(Servers):
 
 
 class Invoices(Twin):
-    workloads, promises, shown_by = (
-        ("./twin_adapters.py:Billing",),
-        ("./twin_adapters.py:Numbered",),
-        "hold-request",
-    )
+    workloads = ("./twin_adapters.py:Billing",)
+    promises = ("./twin_adapters.py:Numbered",)
+    shown_by = "hold-request"
 
 
 class Payments(Twin):
-    workloads, promises, shown_by = (
-        ("./twin_adapters.py:Paying",),
-        ("./twin_adapters.py:PaidOnce",),
-        "lose-reply",
-    )
+    workloads = ("./twin_adapters.py:Paying",)
+    promises = ("./twin_adapters.py:PaidOnce",)
+    shown_by = "lose-reply"
 
 
 class Parcels(Twin):
-    workloads, promises, shown_by = (
-        ("./twin_adapters.py:Shipping",),
-        ("./twin_adapters.py:ShippedOnce",),
-        "hold-request",
-    )
+    workloads = ("./twin_adapters.py:Shipping",)
+    promises = ("./twin_adapters.py:ShippedOnce",)
+    shown_by = "hold-request"
 
 
 class Tickets(Twin):
     nodes = {"app": APP, "store": ServerRole(port=6379)}
-    workloads, promises, shown_by = (
-        ("./twin_adapters.py:Drawing",),
-        ("./twin_adapters.py:Numbered",),
-        "hold-request",
-    )
+    workloads = ("./twin_adapters.py:Drawing",)
+    promises = ("./twin_adapters.py:Numbered",)
+    shown_by = "hold-request"
 
 
 class Stamps(Tickets):
-    workloads, promises = ("./twin_adapters.py:Stamping",), ("./twin_adapters.py:Distinct",)
+    workloads = ("./twin_adapters.py:Stamping",)
+    promises = ("./twin_adapters.py:Distinct",)
     stamp = posting("stamp")
 
 
@@ -96,7 +91,8 @@ class Jobs(Twin):
         "worker": ServerRole(2, after="store"),
         "store": POSTGRESQL,
     }
-    workloads, shown_by = ("background-jobs",), "kill"
+    workloads = ("background-jobs",)
+    shown_by = "kill"
     defaults = {**Twin.defaults, "workload_options": {"patience": 8}}
 
 
@@ -106,27 +102,39 @@ class InTurn(Workload):
 
 
 class Billing(InTurn):
-    name, summary, functions = "billing", "bill orders", ("bill",)
+    name = "billing"
+    summary = "bill orders"
+    functions = ("bill",)
 
 
 class Paying(InTurn):
-    name, summary, functions = "paying", "pay orders", ("pay",)
+    name = "paying"
+    summary = "pay orders"
+    functions = ("pay",)
 
 
 class Shipping(InTurn):
-    name, summary, functions = "shipping", "create, pay and ship orders", ("create", "pay", "ship")
+    name = "shipping"
+    summary = "create, pay and ship orders"
+    functions = ("create", "pay", "ship")
 
 
 class Drawing(InTurn):
-    name, summary, functions = "drawing", "draw numbers", ("draw",)
+    name = "drawing"
+    summary = "draw numbers"
+    functions = ("draw",)
 
 
 class Stamping(InTurn):
-    name, summary, functions = "stamping", "stamp orders", ("stamp",)
+    name = "stamping"
+    summary = "stamp orders"
+    functions = ("stamp",)
 
 
 class Distinct(Promise):
-    name, summary, method = "distinct", "no order has a number twice", "operations"
+    name = "distinct"
+    summary = "no order has a number twice"
+    method = "operations"
 
     def check(self, run):
         for op in run.operations:
@@ -135,7 +143,9 @@ class Distinct(Promise):
 
 
 class Numbered(Promise):
-    name, summary, method = "numbered", "no number is given twice", "operations"
+    name = "numbered"
+    summary = "no number is given twice"
+    method = "operations"
 
     def check(self, run):
         first = {}
@@ -147,7 +157,9 @@ class Numbered(Promise):
 
 
 class PaidOnce(Promise):
-    name, summary, method = "paid-once", "one request makes at most one payment", "operations"
+    name = "paid-once"
+    summary = "one request makes at most one payment"
+    method = "operations"
 
     def check(self, run):
         for op in run.operations:
@@ -156,7 +168,9 @@ class PaidOnce(Promise):
 
 
 class ShippedOnce(Promise):
-    name, summary, method = "shipped-once", "no order is shipped twice", "operations"
+    name = "shipped-once"
+    summary = "no order is shipped twice"
+    method = "operations"
 
     def check(self, run):
         first = {}

@@ -40,12 +40,14 @@ def test_a_write_is_acknowledged_by_one_replica_alone_when_it_is_durable():
 
 
 def test_of_two_writes_the_later_one_wins_everywhere():
-    one, two = replica(), replica(name="n2")
+    one = replica()
+    two = replica(name="n2")
     for value_before in (3, 4, 5):
         ask(one, "write", value=value_before)
     two.time = SECOND
     ask(two, "write", value=6)
-    of_one, of_two = news(one), news(two)
+    of_one = news(one)
+    of_two = news(two)
     one.hear("n2", "news", **of_two).sync()
     two.hear("n1", "news", **of_one).sync()
     assert (value(one), value(two)) == (6, 6)
@@ -54,7 +56,8 @@ def test_of_two_writes_the_later_one_wins_everywhere():
 
 
 def test_a_write_is_newer_than_all_that_its_replica_has_seen_whatever_the_clock_says():
-    one, two = replica(), replica(name="n2")
+    one = replica()
+    two = replica(name="n2")
     one.time = 3600 * SECOND  # an hour ahead
     ask(one, "write", value=5)
     two.hear("n1", "news", **news(one)).sync()
@@ -74,7 +77,8 @@ def test_only_what_was_missed_is_sent():
 @pytest.mark.parametrize("f", ["read", "write", "delete"])
 def test_a_session_is_served_when_the_replica_has_seen_what_it_has(f):
     """All four guarantees (Terry et al. 1994) follow from this."""
-    one, two = replica(), replica(name="n2")
+    one = replica()
+    two = replica(name="n2")
     session = ask(one, "write", value=5)["session"]
     fields = {"value": 6} if f == "write" else {}
     assert ask(two, f, session=session, **fields) is None
@@ -91,7 +95,8 @@ def test_a_client_that_sends_nonsense_for_a_session_is_not_served():
 
 def forgetful(*bugs):
     """Return a replica that took a value from n2 and deleted it a minute ago, as n2 to n5 may not know."""
-    node, other = replica(*bugs), replica(name="n2")
+    node = replica(*bugs)
+    other = replica(name="n2")
     ask(other, "write", value=5)
     node.hear("n2", "news", **news(other)).sync()
     ask(node, "delete")
@@ -122,7 +127,8 @@ def test_a_late_message_brings_nothing_back():
     for peer in ("n2", "n3", "n4", "n5"):
         node.hear(peer, "news", cells={}, seen=node.node.seen)
     # Something in it is new, and the sender had seen less of this replica than it has done since.
-    late["cells"]["y"], late["seen"]["n3"] = [7, "n3", 8], 7
+    late["cells"]["y"] = [7, "n3", 8]
+    late["seen"]["n3"] = 7
     seen = dict(node.node.seen)
     node.wait(1).hear("n2", "news", **late | {"seen": {**late["seen"], "n1": 1}}).sync()
     assert (value(node, "x"), value(node, "y")) == (None, 8)

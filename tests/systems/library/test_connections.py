@@ -16,8 +16,13 @@ class Pair:
     """Two ends. Each message carries the sender's own count of connections, and its place in that one."""
 
     def __init__(self, seed, *, loss=0.0, copies=(1,), latency=1):
-        self.chance, self.loss, self.copies, self.latency = Random(seed), loss, copies, latency
-        self.now, self.under_way, self.numbers = 0, [], itertools.count()
+        self.chance = Random(seed)
+        self.loss = loss
+        self.copies = copies
+        self.latency = latency
+        self.now = 0
+        self.under_way = []
+        self.numbers = itertools.count()
         self.sent = {"a": [], "b": []}
         self.received = {"a": [], "b": []}
         self.up = dict.fromkeys(OTHER, False)

@@ -33,7 +33,8 @@ def test_an_untouched_folder_is_not_read(folder, monkeypatch):
 
 def test_each_kind_of_change_is_seen_in_a_subfolder(folder):
     inner = folder.path / "inner"
-    file, other = inner / "file", inner / "other"
+    file = inner / "file"
+    other = inner / "other"
     for change in (
         inner.mkdir,
         file.touch,

@@ -312,7 +312,8 @@ class Journal(Library):
     fsync = True
 
     def started(self):
-        self.machine, self.path = KeyValueMachine(), self.folder / "journal"
+        self.machine = KeyValueMachine()
+        self.path = self.folder / "journal"
         self.path.touch()
         whole, end, _ = self.path.read_text().rpartition("\n")
         os.truncate(self.path, len(whole + end))

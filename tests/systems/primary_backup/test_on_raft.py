@@ -19,7 +19,8 @@ def test_of_two_decisions_on_one_view_the_first_counts():
 
 
 def test_a_snapshot_holds_the_newest_view_and_who_has_everything():
-    views, other = ReplicatedViews(FIRST), ReplicatedViews(FIRST)
+    views = ReplicatedViews(FIRST)
+    other = ReplicatedViews(FIRST)
     views.apply(view(2, "server2", "server3", active=True)._asdict(), 0)
     views.apply(view(3, "server3", "server1")._asdict(), 0)
     other.restore(views.snapshot())

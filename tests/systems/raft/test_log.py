@@ -39,7 +39,8 @@ def test_a_digest_covers_the_whole_log_before_it_its_term_and_its_command():
 
 @given(increasing_terms, increasing_terms)
 def test_two_logs_with_one_digest_are_one_log(left, right):
-    first, second = log_of(left), log_of(right)
+    first = log_of(left)
+    second = log_of(right)
     for index in range(min(len(left), len(right)) + 1):
         assert (first.digest_at(index) == second.digest_at(index)) == (left[:index] == right[:index])
 

@@ -235,10 +235,8 @@ def test_an_old_message_does_not_cut_what_came_after_it(solo):
 )
 def test_every_follower_log_of_figure_7_becomes_the_leaders(solo, divergent):
     """5.3, figure 7: whatever is missing or too much, the leader's log prevails."""
-    leader, follower = (
-        solo(1, 1, 1, 4, 4, 5, 5, 6, 6, 6, hard=(7, None), size=3),
-        solo(*divergent, hard=(7, None)),
-    )
+    leader = solo(1, 1, 1, 4, 4, 5, 5, 6, 6, 6, hard=(7, None), size=3)
+    follower = solo(*divergent, hard=(7, None))
     leader.lead()
     follower.node.name = "n2"
     follower.node.peers = ("n1", "n3")

@@ -69,7 +69,8 @@ def test_a_leader_that_reaches_one_follower_is_replaced(seed):
 def test_one_cut_link_deposes_no_leader(seed):
     """A follower that can't hear the leader must not depose it (etcd's test of pre-votes)."""
     net, a, b, _ = raft(seed, 3)
-    term, net.cut = net[a].term, {(a, b), (b, a)}
+    term = net[a].term
+    net.cut = {(a, b), (b, a)}
     net.run(10)
     assert writes(net, [a])
     assert net[a].term == term
@@ -89,7 +90,8 @@ def test_a_sync_of_replaced_entries_acknowledges_nothing(seed):
     net.isolate(a, b)
     for value in range(5):
         net.send(a, "write", key="k", value=value)
-    began, new = net.time, net.leader([c, d, e])
+    began = net.time
+    new = net.leader([c, d, e])
     net.kill(a)
     net.kill(net.others(a, b, new)[0])
     net.isolate()

@@ -34,7 +34,8 @@ def snapshot_of(solo, *log):
 
 def chunks(snapshot, size, term=9):
     """The messages that bring a snapshot to a follower."""
-    text, last = snapshot.text(), (snapshot.index, snapshot.term)
+    text = snapshot.text()
+    last = (snapshot.index, snapshot.term)
     return [
         messages.install_snapshot(
             term, 1, last, offset, text[offset : offset + size], done=offset + size >= len(text)
@@ -87,7 +88,8 @@ def test_a_snapshot_holds_state_sessions_and_what_replication_needs_of_the_prefi
 
 def test_a_snapshot_stays_as_it_was_whatever_becomes_of_the_state(solo):
     """7: it is sent later, and a state machine may have given it a part of its own."""
-    server, live = solo(1, 1, snapshot_after=2), ["as it was"]
+    server = solo(1, 1, snapshot_after=2)
+    live = ["as it was"]
     server.node.state_machine.snapshot = lambda: live
     server.append("n2", 1, (2, 1), commit=2)
     live.append("and went on")
@@ -178,7 +180,8 @@ def answer(server, index, offset):
 
 def test_a_follower_whose_next_entry_is_compacted_gets_the_snapshot_in_chunks(leader):
     """7: the leader sends it to followers that are too far behind."""
-    text, sent = leader.node.snapshot.text(), leader.sends("install_snapshot")
+    text = leader.node.snapshot.text()
+    sent = leader.sends("install_snapshot")
     assert [(send.dest, send.body["offset"], send.body["done"]) for send in sent] == [("n5", 0, False)]
     gathered = sent[0].body["data"]
     while not sent[0].body["done"]:

@@ -56,7 +56,8 @@ class EchoNode(BaseNode):
 
     def on_order(self, src, body):
         """Persist two records between effects that wait and effects that do not."""
-        first, second = self.persist("first"), self.persist("second")
+        first = self.persist("first")
+        second = self.persist("second")
         return [
             first,
             Note("after-first", {}, first.id),

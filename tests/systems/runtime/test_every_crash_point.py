@@ -23,7 +23,9 @@ class Promises:
     """What a node was told is durable, what it has appended, and the log that it is about to put in place."""
 
     def __init__(self):
-        self.durable, self.written, self.replacing = [], [], None
+        self.durable = []
+        self.written = []
+        self.replacing = None
 
 
 def live(directory, tell):
@@ -50,7 +52,9 @@ def live(directory, tell):
     told.replacing = ["snapshot"]
     tell(told)
     log.replace(list(map(json.dumps, told.replacing)))
-    told.durable, told.written, told.replacing = ["snapshot"], ["snapshot"], None
+    told.durable = ["snapshot"]
+    told.written = ["snapshot"]
+    told.replacing = None
     tell(told)
     append("e", "f")
     sync()
@@ -140,7 +144,9 @@ def test_promises_are_kept_by_a_disk_whose_node_was_killed_before_any_line(tmp_p
     # Nothing here loses the page cache, so waiting for the disk would only make it slow.
     monkeypatch.setattr(os, "fsync", lambda _descriptor: None)
     monkeypatch.setattr(log_module, "_INITIAL_PENDING_BYTES", 200)
-    line, killed, torn_tails = 0, True, 0
+    line = 0
+    killed = True
+    torn_tails = 0
     while killed:
         directory = emptied(tmp_path / "disk")
         told, killed = promises_of_a_life(directory, line)

@@ -54,10 +54,12 @@ FastApi = system("FastApi", "fastapi_server")
 class Gossip(Service):
     """The one with a bug: it answers a write before the others have it."""
 
-    workloads, tolerates = ("read-write",), ("partition", "lossy")
+    workloads = ("read-write",)
+    tolerates = ("partition", "lossy")
 
     def main(self):
-        self.values, self.udp = {}, socket.socket(type=socket.SOCK_DGRAM)
+        self.values = {}
+        self.udp = socket.socket(type=socket.SOCK_DGRAM)
         self.udp.bind(("", PORT))
         while True:
             self.values.update(json.loads(self.udp.recv(999)))

@@ -60,7 +60,8 @@ def test_a_thread_that_waits_for_sqlites_lock_lets_its_holder_run(scripts):
 def test_a_shared_library_with_a_thread_or_with_state_is_refused(
     scripts, tmp_path, monkeypatch, source, says
 ):
-    name, folder = f"library_{len(source)}", tmp_path / "target"
+    name = f"library_{len(source)}"
+    folder = tmp_path / "target"
     (folder / f"{name}-1.dist-info").mkdir(parents=True)
     (folder / f"{name}-1.dist-info" / "RECORD").write_text(f"{name}.py,,\n")
     (folder / f"{name}.py").write_text(source)

@@ -27,7 +27,8 @@ class LedGroup(OneNode):
     def commit(self) -> LedGroup:
         """Let the other one store all that this one has."""
         self.wait(0).sync()
-        round_, last = self.node.leadership.round, self.node.log.last_index
+        round_ = self.node.leadership.round
+        last = self.node.log.last_index
         self.hear(self.other, "appended", term=1, round=round_, match=last)
         return self
 
@@ -178,7 +179,8 @@ def test_a_snapshot_holds_what_is_served_and_what_is_leaving():
     """Paper, 7: a snapshot stands for all that the log led to."""
     for group in (LedGroup(), moving()[0]):
         group.ask("c", 7, "write", key=key_of(group.node.state_machine.owners[0], group), value=1)
-        machine, copy = group.node.state_machine, Shards()
+        machine = group.node.state_machine
+        copy = Shards()
         copy.restore(json.loads(json.dumps(machine.snapshot())))
         assert copy.snapshot() == machine.snapshot()
         assert copy.leaving.keys() == machine.leaving.keys()

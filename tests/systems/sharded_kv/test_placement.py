@@ -38,7 +38,8 @@ def test_of_a_group_that_leaves_only_its_own_shards_move():
 
 def test_shares_stay_even_with_as_few_moves_as_possible_whoever_comes_and_goes():
     """DeCandia et al. 2007, 6.2, strategy 3: each group has its equal share of the arcs at all times."""
-    random, owners = Random(1), [""] * SHARDS
+    random = Random(1)
+    owners = [""] * SHARDS
     for _ in range(300):
         groups = random.sample(GROUPS, random.randint(1, len(GROUPS)))
         before, owners = owners, share_out(owners, groups)

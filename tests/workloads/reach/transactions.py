@@ -17,7 +17,8 @@ class Optimistic(Store):
         return dict(self.data.setdefault(key, {}))
 
     def run(self, cells, steps):
-        written, results = {}, []
+        written = {}
+        results = []
         for f, cell, argument in steps:
             value, result = act(f, self.visible(cells, written, cell), argument)
             written |= {} if f == "r" else {cell: value}
@@ -149,7 +150,8 @@ class ReplicatesLate(Optimistic):
             return (yield from super().txn(key, steps))
         sides = self.data.setdefault("sides", [])
         sides += [] if self.client in sides else [self.client]
-        side, cells = sides.index(self.client) % 2, {}
+        side = sides.index(self.client) % 2
+        cells = {}
         for at, written in self.data.get(("log", key), ()):
             is_new = self.now - at < 0.2
             cells |= {c: v for c, v in written.items() if not is_new or c.endswith("0") == side}
@@ -266,7 +268,9 @@ class Table(Store):
 
     def txn(self, key, steps):
         before = dict(self.data.setdefault(key, {}))
-        rows, results, touched = dict(before), [], set()
+        rows = dict(before)
+        results = []
+        touched = set()
         for f, target, *rest in steps:
             found = {target: None} if f in ("w", "insert") else self.select(key, rows, target)
             touched |= found.keys()

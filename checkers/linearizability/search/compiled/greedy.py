@@ -61,7 +61,9 @@ class Greedy:
     """One search, which can be continued."""
 
     def __init__(self, problem: Problem, core: Column, initial: int, states: int) -> None:
-        self._problem, self._core, self._initial = problem, core, initial
+        self._problem = problem
+        self._core = core
+        self._initial = initial
         calls = len(problem.kinds)
         now = zeros(WORK + 1)
         now[STATE] = initial
@@ -89,12 +91,16 @@ class Greedy:
         Raises:
             BudgetExceeded: the budget ended first.
         """
-        problem, core, path = self._problem, self._core, self._path
+        problem = self._problem
+        core = self._core
+        path = self._path
         while not _advance(problem, core, path, SLICE_VISITS):
-            budget.progress.completed, budget.progress.ordered = len(problem.completed), self.ordered
+            budget.progress.completed = len(problem.completed)
+            budget.progress.ordered = self.ordered
             budget.charge(path.now[WORK] // VISITS_PER_CONFIGURATION)
         calls = len(problem.kinds)
-        order, trail = zeros(calls), column(path.trail)
+        order = zeros(calls)
+        trail = column(path.trail)
         count = write_out(
             problem, core, trail, path.now[TAKEN] - 1, self._initial, zeros(calls), zeros(calls), order
         )
@@ -107,9 +113,11 @@ class Greedy:
 @kernel
 def replays(problem: Problem, core: Column, state: int, order: Column, seen: Column) -> bool:
     """Return whether an order is legal, respects real time, and contains each completed call once."""
-    latest, completed = -1, 0
+    latest = -1
+    completed = 0
     for call in order:
-        state, latest = after(core, problem.kinds[call], state), max(latest, problem.invokes[call])
+        state = after(core, problem.kinds[call], state)
+        latest = max(latest, problem.invokes[call])
         if state == NIL or seen[call] or problem.returns[call] < latest:
             return False
         seen[call] = 1
@@ -147,8 +155,11 @@ def _random(path: Path, below: int) -> int:
 @part
 def _invoke(problem: Problem, core: Column, path: Path, until: int) -> None:
     """Begin a stage: save a checkpoint, and open the calls that begin before its return."""
-    now, row = path.now, 3 * path.now[STAGE]
-    path.before[row], path.before[row + 1], path.before[row + 2] = now[STATE], now[INVOKED], now[TAKEN]
+    now = path.now
+    row = 3 * path.now[STAGE]
+    path.before[row] = now[STATE]
+    path.before[row + 1] = now[INVOKED]
+    path.before[row + 2] = now[TAKEN]
     while now[INVOKED] < len(problem.kinds) and problem.invokes[now[INVOKED]] < until:
         call = now[INVOKED]
         now[INVOKED] += 1
@@ -159,7 +170,8 @@ def _invoke(problem: Problem, core: Column, path: Path, until: int) -> None:
                 problem.returns[call] >= problem.forever
                 or after(core, problem.kinds[call], now[STATE]) == now[STATE]
             )
-            path.settled[call], path.used[call] = now[STAGE] if idle else NOT_YET, NOT_YET
+            path.settled[call] = now[STAGE] if idle else NOT_YET
+            path.used[call] = NOT_YET
 
 
 @part
@@ -183,7 +195,8 @@ def _go_back(problem: Problem, path: Path, stage: int) -> None:
         if problem.returns[path.trail[step * STEP + CALL]] >= problem.forever:
             path.open[now[OPEN]] = path.trail[step * STEP + CALL]
             now[OPEN] += 1
-    now[STAGE], now[STATE] = stage, path.before[3 * stage]
+    now[STAGE] = stage
+    now[STATE] = path.before[3 * stage]
     now[INVOKED], now[TAKEN] = path.before[3 * stage + 1], path.before[3 * stage + 2]
     count = 0
     for place in range(now[OPEN]):
@@ -200,7 +213,8 @@ def _go_back(problem: Problem, path: Path, stage: int) -> None:
 @part
 def _settle(problem: Problem, core: Column, path: Path, call: int) -> bool:
     """Park or take a returning call; return whether that was possible."""
-    now, kind = path.now, problem.kinds[call]
+    now = path.now
+    kind = problem.kinds[call]
     if (
         path.settled[call] == NOT_YET
         and after(core, kind, now[STATE]) == NIL
@@ -237,13 +251,12 @@ def _take(problem: Problem, core: Column, path: Path, call: int) -> None:
     if state == NIL or path.used[call] != NOT_YET:
         return
     step = now[TAKEN] * STEP
-    path.trail[step + CALL], path.trail[step + PARENT], path.trail[step + WHEN] = (
-        call,
-        now[TAKEN] - 1,
-        now[STAGE],
-    )
+    path.trail[step + CALL] = call
+    path.trail[step + PARENT] = now[TAKEN] - 1
+    path.trail[step + WHEN] = now[STAGE]
     now[TAKEN], now[STATE] = now[TAKEN] + 1, state
-    path.used[call], path.settled[call] = now[STAGE], min(path.settled[call], now[STAGE])
+    path.used[call] = now[STAGE]
+    path.settled[call] = min(path.settled[call], now[STAGE])
     if problem.returns[call] >= problem.forever:  # it would stay open for good, and slow down every stage
         _close(path, call)
     blind = core[problem.kinds[call] * RULE + CLASS] == BLIND
@@ -261,17 +274,22 @@ def _lead_to(problem: Problem, core: Column, path: Path, wanted: int) -> bool:
     """Take the fewest open calls that lead to a state in which a call is legal: breadth first over states."""
     now = path.now
     now[SEARCHES] += 1
-    start, head, tail = now[STATE], 0, 1
-    path.queue[0], path.seen[start] = start, now[SEARCHES]
+    start = now[STATE]
+    head = 0
+    tail = 1
+    path.queue[0] = start
+    path.seen[start] = now[SEARCHES]
     while head < tail and after(core, problem.kinds[wanted], path.queue[head]) == NIL:
         tail = _expand(problem, core, path, path.queue[head], tail)
         head += 1
     if head == tail:
         return False
-    state, count = path.queue[head], 0
+    state = path.queue[head]
+    count = 0
     while state != start:  # the queue is free now, and takes the calls from the last one on
         path.queue[count] = path.by[state]
-        state, count = path.came[state], count + 1
+        state = path.came[state]
+        count = count + 1
     if core[problem.kinds[path.queue[count - 1]] * RULE + CLASS] == BLIND:
         _use_state(problem, core, path)
     for place in range(count - 1, -1, -1):
@@ -288,7 +306,9 @@ def _expand(problem: Problem, core: Column, path: Path, state: int, tail: int) -
         if reached in (NIL, state):
             continue
         if path.seen[reached] != path.now[SEARCHES]:
-            path.seen[reached], path.by[reached], path.came[reached] = path.now[SEARCHES], call, state
+            path.seen[reached] = path.now[SEARCHES]
+            path.by[reached] = call
+            path.came[reached] = state
             path.queue[tail] = reached
             tail += 1
         elif (

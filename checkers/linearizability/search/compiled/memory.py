@@ -104,7 +104,8 @@ def along_edge(core: Column, piece: int, state: int) -> int:
     """Return the state after an append, or `NIL`."""
     table = core[TABLE]
     fields = table + state * EDGES
-    first, end = table + core[fields + FIRST_EDGE], table + core[fields + END_EDGE]
+    first = table + core[fields + FIRST_EDGE]
+    end = table + core[fields + END_EDGE]
     edge = first_from(core, first, end, piece)
     if edge == end or core[edge] != piece:
         return core[fields + NO_EDGE]
@@ -146,8 +147,10 @@ def crash(core: Column, call: int, kind: int) -> None:
 def begin(problem: Problem, core: Column, call: int, kind: int) -> None:
     """Give a completed call a slot."""
     bit = core[FREE] & -core[FREE]
-    rule, slot = kind * RULE, slot_of(bit) * SLOT
-    first, todo = 0, core[rule + OPEN_SAME]
+    rule = kind * RULE
+    slot = slot_of(bit) * SLOT
+    first = 0
+    todo = core[rule + OPEN_SAME]
     while todo:
         other = todo & -todo
         todo ^= other
@@ -156,7 +159,9 @@ def begin(problem: Problem, core: Column, call: int, kind: int) -> None:
             first |= other
         else:
             core[same + FIRST] |= bit
-    core[slot + HOLDER], core[slot + KIND], core[slot + FIRST] = call, kind, first
+    core[slot + HOLDER] = call
+    core[slot + KIND] = kind
+    core[slot + FIRST] = first
     core[rule + OPEN_SAME] |= bit
     core[FREE] ^= bit
     core[OPEN] |= bit

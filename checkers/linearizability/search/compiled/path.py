@@ -44,7 +44,8 @@ def collect(core: Column, entries: Column, front: Column, trail: Column, marks: 
     count = 0
     for step in range(core[TRAILS]):
         if marks[step]:
-            old, new = step * STEP, count * STEP
+            old = step * STEP
+            new = count * STEP
             parent = trail[old + PARENT]
             trail[new + CALL], trail[new + WHEN] = trail[old + CALL], trail[old + WHEN]
             trail[new + PARENT] = NIL if parent == NIL else marks[parent] - 1

@@ -75,13 +75,15 @@ class CompiledWalk:
         self._returns = calls.returns
         self.states = tables.states
         self.initial = tables.initial
-        invokes, returns = column(calls.invokes), column(calls.returns)
+        invokes = column(calls.invokes)
+        returns = column(calls.returns)
         completed = places_in_order(returns)[: len(returns) - returns.count(FOREVER)]
         self.problem = memory.Problem(column(tables.kinds), invokes, returns, completed, FOREVER)
         self.core: Column = core_of(tables)
         self.entries = zeros(_CONFIGURATIONS * memory.ENTRY)
         self.front = zeros(_CONFIGURATIONS * memory.ENTRY)
-        self.front[memory.STATE], self.front[memory.TRAIL] = tables.initial, memory.NIL
+        self.front[memory.STATE] = tables.initial
+        self.front[memory.TRAIL] = memory.NIL
         self.trail = zeros(_STEPS * memory.STEP)
 
     def decide(self, budget: Budget, alive: int | None = None, steps: float = inf) -> Outcome | None:
@@ -94,7 +96,8 @@ class CompiledWalk:
             reason = f"{exceeded} was reached"
         except MemoryError:
             reason = "the machine ran out of memory"
-        returned, completed = self.core[memory.RETURNED], len(self.problem.completed)
+        returned = self.core[memory.RETURNED]
+        completed = len(self.problem.completed)
         return Undecided(f"{reason} when {returned:,} of {completed:,} completed operations had been ordered")
 
     def greedy(self) -> Greedy:
@@ -130,7 +133,8 @@ class CompiledWalk:
                 self.trail = longer(self.trail, 2 * len(self.trail))
         if (core[memory.ENTRIES] + 2 * memory.ROOM) * memory.ENTRY > len(self.entries):
             size = 2 * len(self.entries)
-            self.entries, self.front = longer(self.entries, size), longer(self.front, size)
+            self.entries = longer(self.entries, size)
+            self.front = longer(self.front, size)
 
     def _linearization(self) -> list[int]:
         count = len(self.problem.kinds)
@@ -150,7 +154,8 @@ class CompiledWalk:
 
     def _refutation(self) -> Refutation:
         """Describe the cut: no live configuration lets the wanted call return."""
-        core, front = self.core, self.front
+        core = self.core
+        front = self.front
         places = range(memory.STATE, core[memory.FRONT] * memory.ENTRY, memory.ENTRY)
         alive = dict.fromkeys(front[place] for place in places)
         cut = Cut(

@@ -71,7 +71,8 @@ class Strings:
         """Number all states that appends reach, and return their edges; None beyond `most` states."""
         lengths = sorted(set(map(len, self._pieces)))
         numbers: dict[str, int] = {}
-        firsts, others = [0], []
+        firsts = [0]
+        others = []
         edges: list[tuple[int, int]] = []
         for state, value in enumerate(self.states):  # which grow meanwhile
             if state % STATES_PER_CHECK == 0:
@@ -98,7 +99,8 @@ class Strings:
 
     def _continuing(self, text: str, lengths: Iterable[int]) -> Iterable[str]:
         """Return the pieces that extend `text` to a prefix of some named string."""
-        size, named = len(text), self._named
+        size = len(text)
+        named = self._named
         place = bisect_left(named, text)
         found: dict[str, None] = {}
         while place < len(named) and (name := named[place]).startswith(text):

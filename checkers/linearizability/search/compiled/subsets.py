@@ -130,7 +130,9 @@ def _decide(
     core, front = key.core, key.front
     if _choose(key, chosen, invoked, returned, end) > SLOTS:
         return WIDE, 0
-    core[PHASE], core[FREE], core[FRONT] = INVOKE, (1 << SLOTS) - 1, 1
+    core[PHASE] = INVOKE
+    core[FREE] = (1 << SLOTS) - 1
+    core[FRONT] = 1
     core[INVOKED] = core[FRESH] = core[OPEN] = core[OPEN_BLIND] = core[CRASHED] = core[CRASHED_BLIND] = 0
     front[STATE] = state
     front[NEEDED] = front[USED] = front[SPENT] = 0
@@ -150,10 +152,14 @@ def _choose(key: _Key, chosen: Column, invoked: int, returned: int, end: int) ->
 
     The completed calls fill their column from its end, and the walk begins at the first of them.
     """
-    kinds, invokes, returns = key.problem.kinds, key.problem.invokes, key.problem.returns
+    kinds = key.problem.kinds
+    invokes = key.problem.invokes
+    returns = key.problem.returns
     count = optional = 0
     for call in chosen:
-        kind, begins, ends = key.kinds[call], key.invokes[call], key.returns[call]
+        kind = key.kinds[call]
+        begins = key.invokes[call]
+        ends = key.returns[call]
         if kind == NIL or begins > end or ends <= invoked or begins == invoked:
             continue
         if ends == FOREVER or ends > end or begins < returned:
@@ -162,7 +168,9 @@ def _choose(key: _Key, chosen: Column, invoked: int, returned: int, end: int) ->
             ends = FOREVER
             optional += 1
         key.core[kind * RULE + OPEN_SAME] = key.core[kind * RULE + CRASHED_SAME] = 0
-        kinds[count], invokes[count], returns[count] = kind, begins, ends
+        kinds[count] = kind
+        invokes[count] = begins
+        returns[count] = ends
         count += 1
     invokes[count] = FOREVER
     completed = key.problem.completed

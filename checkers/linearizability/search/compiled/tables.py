@@ -78,7 +78,9 @@ def tabulate(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Bud
 
 
 def _accesses(calls: Calls, kinds: Kinds, present: Sequence[int]) -> Tables:
-    reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
+    reads = kinds.reads
+    writes = kinds.writes
+    differs = kinds.differs
     named = {reads[kind] for kind in present} | {differs[kind] for kind in present}
     numbers: dict[int, int] = {NONE: NONE}
     values: list[Any] = []
@@ -106,7 +108,9 @@ def _with_appends(calls: Calls, kinds: Kinds, present: Sequence[int], budget: Bu
     """Describe the calls of a store's key, of which all but the appends are accesses."""
     from .strings import HIDDEN, Strings
 
-    reads, writes, differs = kinds.reads, kinds.writes, kinds.differs
+    reads = kinds.reads
+    writes = kinds.writes
+    differs = kinds.differs
     accesses = {kind: (reads[kind], writes[kind], differs[kind]) for kind in present if kinds.flat[kind]}
     pieces = arguments_of(kinds, [kind for kind in present if kind not in accesses])
     named = [way[kind] for way in (reads, differs) for kind in accesses if way[kind] != NONE]

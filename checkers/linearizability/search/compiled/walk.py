@@ -147,7 +147,9 @@ def look(core: Column, state: int) -> int:
         if reached not in (state, NIL):
             crashed |= bit
     core[place + STAMP] = core[STAGE]
-    core[place + NOOP], core[place + LEGAL], core[place + LEGAL_CRASHED] = noop, legal, crashed
+    core[place + NOOP] = noop
+    core[place + LEGAL] = legal
+    core[place + LEGAL_CRASHED] = crashed
     core[place + KEPT] = core[place + WAITING] = NIL
     return place
 
@@ -165,15 +167,15 @@ def insert(
     trail: int,
 ) -> bool:
     """Add a configuration to a list unless one there dominates it; drop those that it dominates."""
-    before, other, steps = NIL, core[head], 1
+    before = NIL
+    other = core[head]
+    steps = 1
     while other != NIL:
         steps += 1
         following = entries[other + NEXT]
-        its_needed, its_used, its_spent = (
-            entries[other + NEEDED],
-            entries[other + USED],
-            entries[other + SPENT],
-        )
+        its_needed = entries[other + NEEDED]
+        its_used = entries[other + USED]
+        its_spent = entries[other + SPENT]
         if (its_needed & ~needed) | (its_used & ~used) | (its_spent & ~spent) == 0:
             if before != NIL:  # what dominated once often does so again: look there first
                 entries[before + NEXT] = following
@@ -193,9 +195,13 @@ def insert(
     entry = core[ENTRIES] * ENTRY
     core[ENTRIES] += 1
     core[STEPS] += steps
-    entries[entry + STATE], entries[entry + NEEDED] = state, needed
-    entries[entry + USED], entries[entry + SPENT] = used, spent
-    entries[entry + TRAIL], entries[entry + NEXT], entries[entry + FLAG] = trail, core[head], flag
+    entries[entry + STATE] = state
+    entries[entry + NEEDED] = needed
+    entries[entry + USED] = used
+    entries[entry + SPENT] = spent
+    entries[entry + TRAIL] = trail
+    entries[entry + NEXT] = core[head]
+    entries[entry + FLAG] = flag
     core[head] = entry
     return True
 
@@ -204,12 +210,10 @@ def insert(
 def carry(core: Column, entries: Column, front: Column, base: int) -> None:
     """Bring a configuration into the stage in which the wanted call returns."""
     wanted = core[WANTED]
-    state, used, spent, trail = (
-        front[base + STATE],
-        front[base + USED],
-        front[base + SPENT],
-        front[base + TRAIL],
-    )
+    state = front[base + STATE]
+    used = front[base + USED]
+    spent = front[base + SPENT]
+    trail = front[base + TRAIL]
     place = look(core, state)
     needed = (front[base + NEEDED] | core[FRESH]) & ~core[place + NOOP]
     if needed & wanted == 0:
@@ -223,7 +227,9 @@ def carry(core: Column, entries: Column, front: Column, base: int) -> None:
 def extend(core: Column, entries: Column, trail: Column, base: int) -> None:
     """Take each open or crashed call that may come next in a waiting configuration."""
     place = core[PLACES] + entries[base + STATE] * PLACE
-    needed, used, spent = entries[base + NEEDED], entries[base + USED], entries[base + SPENT]
+    needed = entries[base + NEEDED]
+    used = entries[base + USED]
+    spent = entries[base + SPENT]
     todo, crashed = core[place + LEGAL], core[place + LEGAL_CRASHED]
     if entries[base + FLAG] == ANY_NEXT:
         todo |= core[OPEN_BLIND]
@@ -280,7 +286,8 @@ def take(
         waits = insert(core, entries, place + WAITING, ANY_NEXT, state, needed, used, spent, step)
     if new or waits:
         link = step * STEP
-        trail[link + CALL], trail[link + PARENT] = core[slot + HOLDER], entries[base + TRAIL]
+        trail[link + CALL] = core[slot + HOLDER]
+        trail[link + PARENT] = entries[base + TRAIL]
         trail[link + WHEN] = core[RETURNED]
         core[TRAILS] += 1
 
@@ -298,7 +305,8 @@ def settle(core: Column, entries: Column, front: Column) -> bool:
             count += 1
     if count == 0:
         return False
-    core[FRONT], core[ENTRIES] = count, 0
+    core[FRONT] = count
+    core[ENTRIES] = 0
     core[RETURNED] += 1
     core[STEPS] += 1
     end(core, core[WANTED])
@@ -324,7 +332,9 @@ def advance(problem: Problem, core: Column, entries: Column, front: Column, trai
                 carry(core, entries, front, core[CURSOR] * ENTRY)
                 core[CURSOR] += 1
             else:
-                core[CURSOR], core[FRESH], core[PHASE] = 0, 0, EXTEND
+                core[CURSOR] = 0
+                core[FRESH] = 0
+                core[PHASE] = EXTEND
         elif phase == EXTEND:
             if (core[ENTRIES] + 2 * ROOM) * ENTRY > len(entries) or (core[TRAILS] + ROOM) * STEP > len(trail):
                 return FULL

@@ -84,8 +84,10 @@ class GuidedSearch:
 
     def search(self, rates: Costs, limit: int) -> FeasiblePath | Exhausted | Stopped:
         """Look for a feasible path, visiting at most `limit` labels."""
-        relaxed, spare = self._relaxed, self._spare
-        to_go, goals = costs_to_go(relaxed, rates, self._budget), set(relaxed.ends)
+        relaxed = self._relaxed
+        spare = self._spare
+        to_go = costs_to_go(relaxed, rates, self._budget)
+        goals = set(relaxed.ends)
         ways: dict[int, Sequence[Way]] = {}
         met: dict[int, list[int]] = {}
         waiting = [Label(0, 0, 0, None)]
@@ -111,10 +113,13 @@ class GuidedSearch:
         self, label: Label, rates: Costs, to_go: Sequence[int], ways: dict[int, Sequence[Way]]
     ) -> list[tuple[int, Label]]:
         """Return the successor labels that may still reach the end, with the remaining worth of each."""
-        relaxed, spare, onward = self._relaxed, self._spare, []
+        relaxed = self._relaxed
+        spare = self._spare
+        onward = []
         node, used, paid, trail = label
         for edge in range(self._first[node], self._last[node]):
-            target, change = relaxed.targets[edge], relaxed.change_of[edge]
+            target = relaxed.targets[edge]
+            change = relaxed.change_of[edge]
             left = rates.worth - paid - to_go[target]
             if left < 0:
                 continue
@@ -144,7 +149,8 @@ class GuidedSearch:
 
     def _runs_from(self, start: int, epoch: int) -> Mapping[int, Sequence[Run]]:
         """Return the undominated runs to each other state, shortest first."""
-        step, spare = self._relaxed.transitions.step, self._spare
+        step = self._relaxed.transitions.step
+        spare = self._spare
         available = self._limits[epoch]
         found: dict[int, list[int]] = {}
         runs: dict[int, list[Run]] = {}
@@ -153,7 +159,8 @@ class GuidedSearch:
             longer: list[tuple[int, int, Run]] = []
             for state, used, run in level:
                 for number, group in enumerate(self._relaxed.groups):
-                    after, use = step(group.kind, state), used + (1 << number * self._bits)
+                    after = step(group.kind, state)
+                    use = used + (1 << number * self._bits)
                     if after in (IMPOSSIBLE, state, start) or (available - use) & spare != spare:
                         continue
                     self._budget.spend()

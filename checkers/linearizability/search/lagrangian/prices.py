@@ -55,10 +55,12 @@ def costs_under(relaxed: Relaxation, prices: Prices) -> Costs:
     units = [unit_costs(row) for row in prices]
     costs: list[int] = [0]
     runs: list[Run] = [()]
-    epoch, cheapest = -1, dict[int, Mapping[int, tuple[int, Run]]]()
+    epoch = -1
+    cheapest = dict[int, Mapping[int, tuple[int, Run]]]()
     for change in relaxed.changes[1:]:
         if change.epoch != epoch:
-            epoch, cheapest = change.epoch, {}
+            epoch = change.epoch
+            cheapest = {}
         if change.start not in cheapest:
             cheapest[change.start] = _cheapest_runs(relaxed, units, epoch, change.start)
         cost, run = cheapest[change.start][change.goal]
@@ -110,7 +112,8 @@ class _Edges(NamedTuple):
 
 def distances(relaxed: Relaxation, rates: Costs, budget: Budget) -> Distances:
     """Return the cheapest way from the beginning to every node: one pass over the edges."""
-    best, edge_to = filled(len(relaxed.state_of), INFINITE_COST), filled(len(relaxed.state_of), -1)
+    best = filled(len(relaxed.state_of), INFINITE_COST)
+    edge_to = filled(len(relaxed.state_of), -1)
     best[0] = 0
     with checking(budget.check):
         _forwards(_charged_edges(relaxed, rates, budget), best, edge_to)
@@ -153,7 +156,8 @@ def _backwards(edges: _Edges, best: Column) -> None:
 def cheapest_path(relaxed: Relaxation, found: Distances) -> tuple[int, list[int]]:
     """Return the cost of the cheapest path to the end, and its edges."""
     node = min(relaxed.ends, key=found.costs.__getitem__)
-    cost, path = found.costs[node], []
+    cost = found.costs[node]
+    path = []
     while found.edges[node] >= 0:
         path.append(found.edges[node])
         node = relaxed.sources[path[-1]]
@@ -180,7 +184,8 @@ def write_out(relaxed: Relaxation, path: Iterable[tuple[int, Run]]) -> list[int]
     order: list[int] = []
     unused = [iter(group.calls) for group in relaxed.groups]
     steps = iter([*relaxed.steps[1:], None])
-    step, following = relaxed.steps[0], next(steps)
+    step = relaxed.steps[0]
+    following = next(steps)
     for edge, run in path:
         while following is not None and following.first <= edge:
             step, following = following, next(steps)

@@ -114,7 +114,8 @@ class Pricing:
             return _unlimited(relaxed, relaxed.stuck)
         updates = PriceUpdates([len(group.calls) for group in relaxed.groups])
         search: GuidedSearch | None = None
-        limit, last = FIRST_LABELS_PER_RETURN * len(relaxed.steps), 0
+        limit = FIRST_LABELS_PER_RETURN * len(relaxed.steps)
+        last = 0
         for self.rounds in count(1):
             point = updates.projected if self.rounds % 2 else updates.roaming
             outcome = self._walk(relaxed, updates, updates.whole(point))
@@ -173,12 +174,14 @@ def _first_return_refuted(relaxed: Relaxation, prices: Prices) -> Refutation:
     rates = costs_under(relaxed, prices)
     best = [INFINITE_COST] * len(relaxed.state_of)
     best[0] = 0
-    alive, worth = {0}, 0
+    alive = {0}
+    worth = 0
     ends = [*(step.first for step in relaxed.steps[1:]), len(relaxed.sources)]
     for number, (step, end) in enumerate(zip(relaxed.steps, ends, strict=True)):
         before = dict.fromkeys(relaxed.state_of[node] for node in sorted(alive) if best[node] <= worth)
         for edge in range(step.first, end):
-            source, target = relaxed.sources[edge], relaxed.targets[edge]
+            source = relaxed.sources[edge]
+            target = relaxed.targets[edge]
             best[target] = min(best[target], best[source] + rates.costs[relaxed.change_of[edge]])
             if relaxed.bits[edge] & step.wanted:
                 alive.add(target)

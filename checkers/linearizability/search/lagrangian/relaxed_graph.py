@@ -150,7 +150,8 @@ class _Builder:
 
     def build(self) -> Relaxation:
         """Walk to the end or to the first return that no path passes."""
-        calls, relaxed = self._calls, self._relaxed
+        calls = self._calls
+        relaxed = self._relaxed
         completed = [call for call, returned in enumerate(calls.returns) if returned != FOREVER]
         completed.sort(key=calls.returns.__getitem__)
         free = [1 << slot for slot in reversed(range(self._width))]
@@ -181,7 +182,8 @@ class _Builder:
 
     def _invoke_before(self, position: int, free: list[int]) -> None:
         """Open the calls that were invoked before a position, and count the crashed ones as available."""
-        calls, epoch = self._calls, False
+        calls = self._calls
+        epoch = False
         while self._invoked < len(calls.kinds) and calls.invokes[self._invoked] < position:
             call = self._invoked
             kind = calls.kinds[call]
@@ -205,9 +207,12 @@ class _Builder:
 
     def _pass(self, alive: Mapping[int, int], wanted: int) -> dict[int, int]:
         """Extend the live configurations until they contain the wanted call; return those that do."""
-        width, full = self._width, (1 << self._width) - 1
+        width = self._width
+        full = (1 << self._width) - 1
         relaxed = self._relaxed
-        number, left, targets = len(relaxed.steps), relaxed.left, relaxed.targets
+        number = len(relaxed.steps)
+        left = relaxed.left
+        targets = relaxed.targets
         survivors: dict[int, int] = {}
         levels: list[dict[int, int]] = [{} for _ in range(width + 1)]
         for configuration, node in alive.items():
@@ -219,7 +224,8 @@ class _Builder:
             for configuration, node in level.items():
                 self._budget.spend()
                 left[node] = number
-                state, mask = configuration >> width, configuration & full
+                state = configuration >> width
+                mask = configuration & full
                 edges_before = len(targets)
                 for bits, (changes, states) in self._moves(state, mask):
                     found = survivors if bits & wanted else levels[(mask | bits).bit_count()]
@@ -241,8 +247,10 @@ class _Builder:
 
     def _moves(self, state: int, mask: int) -> Iterable[tuple[int, _Fan]]:
         """Yield the open calls that may be linearized next, as bits, with their edges."""
-        step, kind_of = self._step, self._kind_of
-        absorbed, todo = 0, self._observers & ~mask
+        step = self._step
+        kind_of = self._kind_of
+        absorbed = 0
+        todo = self._observers & ~mask
         while todo:
             bit = todo & -todo
             todo ^= bit
@@ -277,7 +285,8 @@ class _Builder:
             for group, invoked in zip(self._relaxed.groups, self._available, strict=True)
             if invoked
         ]
-        reached, pending = {state}, [state]
+        reached = {state}
+        pending = [state]
         while pending:
             here = pending.pop()
             for kind in kinds:

@@ -110,7 +110,8 @@ class Http1(Protocol):
 
     def _read_response(self, parser: h11.Connection, replies: list[Reply]) -> bytes:
         """Add the response to `replies` if its head is whole. Return the bytes that follow its end."""
-        was_reported, has_ended = self._response is not None, False
+        was_reported = self._response is not None
+        has_ended = False
         was_full = self._response is not None and len(self._response.body) >= MAX_HEAD_BYTES
         while not has_ended and (event := _next_event(parser)) is not h11.NEED_DATA:
             if parser.their_state is h11.SWITCHED_PROTOCOL:

@@ -77,7 +77,8 @@ class PostgreSQL(Protocol):
     name = "PostgreSQL"
 
     def __init__(self) -> None:
-        self._from_client, self._from_server = bytearray(), bytearray()
+        self._from_client = bytearray()
+        self._from_server = bytearray()
         self._has_started = self._is_replicating = False
         self._single_bytes = 0
         """The server answers each request for encryption with one byte."""
@@ -105,10 +106,11 @@ class PostgreSQL(Protocol):
     def requests(self, data: bytes) -> list[LabelledRequest]:
         self._from_client += data
         awaited = self._take_startup()
-        for kind, body in _take_messages(self._from_client) if self._has_started else ():
-            if (one := self._take(kind, body)) is not None:
-                self._awaited.append(one)
-                awaited.append(one)
+        if self._has_started:
+            for kind, body in _take_messages(self._from_client):
+                if (one := self._take(kind, body)) is not None:
+                    self._awaited.append(one)
+                    awaited.append(one)
         return [one.request for one in awaited if one.request is not None]
 
     def _take_startup(self) -> list[_Awaited]:
@@ -161,11 +163,13 @@ class PostgreSQL(Protocol):
             # The server ignores a Sync during a COPY, so the Execute waits for another.
             while self._awaited and self._awaited[-1].request is None:
                 self._awaited.pop()
-                self._unsynced, self._flushed = True, False
+                self._unsynced = True
+                self._flushed = False
 
     def _run(self, kind: bytes, request: LabelledRequest) -> _Awaited:
         awaited = _Awaited(kind, request)
-        continues, writes = self._is_in_transaction or self._unsynced, request.may_write
+        continues = self._is_in_transaction or self._unsynced
+        writes = request.may_write
         if writes:
             self._writes.add(awaited)
         for statement in request.label.split("; "):
@@ -173,8 +177,10 @@ class PostgreSQL(Protocol):
                 self._is_in_transaction = True
             elif (commits := _COMMIT.fullmatch(statement)) or _ROLLBACK.fullmatch(statement):
                 writes |= bool(commits and self._writes)
-                self._is_in_transaction, self._writes = False, set()
-        self._unsynced, self._flushed = kind == EXECUTE, False
+                self._is_in_transaction = False
+                self._writes = set()
+        self._unsynced = kind == EXECUTE
+        self._flushed = False
         awaited.request = request._replace(continues=continues, may_write=writes)
         return awaited
 
@@ -234,7 +240,8 @@ class PostgreSQL(Protocol):
             if answered[-1].kind != EXECUTE:
                 break
         if not self._awaited and status == IDLE:
-            self._is_in_transaction, self._writes = False, set()
+            self._is_in_transaction = False
+            self._writes = set()
         return answered
 
 
@@ -249,7 +256,8 @@ def _statement(text: bytes) -> LabelledRequest:
 
 def _fields(data: bytes) -> bytes:
     """Return a list of parameters or columns as text. Binary integers and UUIDs are known by their size."""
-    fields, position = [], COUNT_BYTES
+    fields = []
+    position = COUNT_BYTES
     for _ in range(int.from_bytes(data[:COUNT_BYTES])):
         start = position + LENGTH_BYTES
         position = start + max(0, int.from_bytes(data[position:start], signed=True))  # -1 is NULL

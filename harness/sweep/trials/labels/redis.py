@@ -69,7 +69,8 @@ class Redis(Protocol):
     name = "Redis"
 
     def __init__(self) -> None:
-        self._commands, self._replies = RespReader(), RespReader()
+        self._commands = RespReader()
+        self._replies = RespReader()
         self._unanswered: deque[tuple[str, list[bytes]]] = deque()
         self._has_subscribed = self._is_stream = False
         self._queued_a_write = self._is_queueing = False
@@ -90,7 +91,8 @@ class Redis(Protocol):
     def _take(self, value: Value) -> LabelledRequest:
         if value.kind != ARRAY or not value.strings or not _COMMAND.fullmatch(value.strings[0]):
             raise UnreadableError(MALFORMED)
-        command, arguments = value.strings[0].decode().upper(), value.strings[1:]
+        command = value.strings[0].decode().upper()
+        arguments = value.strings[1:]
         if command == "CLIENT" and arguments[:1] and arguments[0].upper() == b"REPLY":
             raise UnreadableError("Redis without replies")
         self._unanswered.append((command, arguments))
@@ -167,7 +169,8 @@ def _request(command: str, arguments: list[bytes]) -> LabelledRequest:
 
 def _pattern_of(key: bytes) -> str:
     """Return a key without its values. One with no colons keeps the words that it begins with."""
-    pattern, prefix = without_values(key), _PREFIX.match(key)
+    pattern = without_values(key)
+    prefix = _PREFIX.match(key)
     if pattern == "?" and prefix is not None:
         return f"{prefix[0].decode()}?"
     return pattern

@@ -60,7 +60,9 @@ class RespReader:
         while self._take_element():
             if not self._missing and self._value is not None:
                 values.append(self._value)
-                self._value, self._missing, self.unfinished_bytes = None, 1, len(self._buffer)
+                self._value = None
+                self._missing = 1
+                self.unfinished_bytes = len(self._buffer)
         if self.unfinished_bytes > MAX_REQUEST_BYTES:
             raise UnreadableError("Redis with a very large value")
         return values
@@ -70,11 +72,13 @@ class RespReader:
         line_end = self._buffer.find(END, 0, MAX_LINE_BYTES)
         if line_end < 0 and len(self._buffer) < MAX_LINE_BYTES:
             return False
-        kind, line = bytes(self._buffer[:1]), bytes(self._buffer[1:line_end])
+        kind = bytes(self._buffer[:1])
+        line = bytes(self._buffer[1:line_end])
         has_length = kind in STRINGS or kind in ELEMENTS_PER_ENTRY
         if line_end < 1 or not (_LENGTH.fullmatch(line) if has_length else kind in LINES):
             raise UnreadableError(MALFORMED)
-        value, end = self._value or Value(kind, line), line_end + len(END)
+        value = self._value or Value(kind, line)
+        end = line_end + len(END)
         if kind in STRINGS and line != b"-1":
             start, end = end, end + int(line) + len(END)
             if end > len(self._buffer):

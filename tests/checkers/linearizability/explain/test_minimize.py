@@ -61,7 +61,8 @@ def test_crashed_writes_that_are_used_up_are_named(small):
     _, evidence, explanation = _told(
         small.sequence(*rounds, *crashed, *[("read", 1), ("write", 2)] * 2, ("read", 1))
     )
-    one, other = "write 1 (process 8, position 16)", "write 1 (process 9, position 17)"
+    one = "write 1 (process 8, position 16)"
+    other = "write 1 (process 9, position 17)"
     first, second, third = (f"read 1 (process {n}, position {p})" for n, p in ((10, 18), (12, 22), (14, 26)))
     assert f"When {first} returned, the value could only be 1; that requires {one}." in explanation
     assert f"When {second} returned, the value could only be 1; that requires {other}." in explanation

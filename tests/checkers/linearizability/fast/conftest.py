@@ -42,7 +42,10 @@ PUTS, LOOKS = ("enqueue", "push", "insert"), ("peek",)
 
 def effect(model, state, operation):  # noqa: C901, PLR0911, PLR0912 - one branch and return a case of the table of operations
     """Return (legal, state afterwards), from the table of operations alone. States are tuples."""
-    f, value, result, known = operation.f, operation.value, operation.result, operation.known
+    f = operation.f
+    value = operation.value
+    result = operation.result
+    known = operation.known
     if model == "counter":
         return (True, (state[0] + value,)) if f == "add" else (not known or state[0] == result, state)
     if f in PUTS:
@@ -113,7 +116,8 @@ def legal_order(model, operations, order, initial=()):
         order
     ):
         return False
-    states, latest = {tuple(initial)}, -1
+    states = {tuple(initial)}
+    latest = -1
     for each in order:
         latest = max(latest, operations[each].invoke)
         states = {after for state in states for after in effects(model, state, operations[each])}
@@ -137,8 +141,10 @@ FUNCTIONS = {
 
 def random_operations(rng, model):  # noqa: C901, PLR0912 - a whole little system, told in order
     """Return a small history whose operations took effect at some instant, or nearly so, by invocation."""
-    count, processes = rng.choice((3, 4, 5, 6, 7, 8)), rng.choice((2, 3, 4, 7))
-    crash, corrupt = rng.choice((0, 0, 0.15, 0.4)), rng.choice((0, 0.1, 0.3))
+    count = rng.choice((3, 4, 5, 6, 7, 8))
+    processes = rng.choice((2, 3, 4, 7))
+    crash = rng.choice((0, 0, 0.15, 0.4))
+    corrupt = rng.choice((0, 0.1, 0.3))
     weights = [rng.choice((1, 2, 3)), rng.choice((1, 2, 3)), rng.choice((0, 1, 2))]
     functions = FUNCTIONS[model]
     values = list(range(1, 20))
@@ -150,10 +156,15 @@ def random_operations(rng, model):  # noqa: C901, PLR0912 - a whole little syste
     initial = tuple(values.pop() for _ in range(rng.choice((0, 0, 0, 1, 2)))) if "mutex" not in model else ()
     initial = tuple(dict.fromkeys(initial))
     if model == "counter":
-        initial, amount = (rng.choice((0, 0, 7)),), rng.choice((1, 1, 2, -1))
+        initial = (rng.choice((0, 0, 7)),)
+        amount = rng.choice((1, 1, 2, -1))
         values = [rng.choice((amount,) * 9 + (0,)) for _ in range(20)] + [3] * (rng.random() < 0.05)
-    state, seen = initial, [None, *initial]
-    running, done, position, started = {}, [], 0, 0
+    state = initial
+    seen = [None, *initial]
+    running = {}
+    done = []
+    position = 0
+    started = 0
     numbers = list(range(processes))
     eager = rng.choice((0.3, 0.7))
     while started < count or running:
@@ -265,7 +276,8 @@ def columns(operations, model, initial=()):
     ]
     count = len(described)
     observer = [MODELS[model]().is_observer(call) for call in described]
-    none, flat = [-1] * count, [False] * count
+    none = [-1] * count
+    flat = [False] * count
     start = "free" if "mutex" in model else initial[0] if model == "counter" else list(initial)
     kinds = Kinds(described, observer, flat, none, none, none, [start], 0)
     calls = Calls(

@@ -76,7 +76,8 @@ class Recorder:
 def _container(put, take, place, *, count=60):
     """Put values in and take them out; `place` gives the place in a sorted list of what is in."""
     rng = random.Random(1)
-    recorder, held = Recorder(), []
+    recorder = Recorder()
+    held = []
     recorder.call(take, None, None)
     for number in rng.sample(range(count), count):
         recorder.call(put, number, number)
@@ -99,7 +100,9 @@ def _largest(held):
 
 
 def _set():
-    rng, recorder, there = random.Random(1), Recorder(), False
+    rng = random.Random(1)
+    recorder = Recorder()
+    there = False
     for _ in range(150):
         f = rng.choice(("add", "remove", "contains"))
         changed = f != "contains" and there is (f == "remove")

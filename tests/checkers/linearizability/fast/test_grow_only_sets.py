@@ -69,7 +69,8 @@ def test_elements_are_told_apart_as_json_tells_them_apart():
     adds = [add(0, each) for each in everything]
     assert check(*adds, read(1, *reversed(everything))).valid is True
     for place in range(len(everything)):
-        one, other = everything[place], everything[(place + 1) % len(everything)]
+        one = everything[place]
+        other = everything[(place + 1) % len(everything)]
         if json.dumps(one) != json.dumps(other):
             assert check(add(0, one), read(1, other)).valid is False
 
@@ -184,7 +185,8 @@ def test_an_element_that_was_added_again_and_again_has_one_add_in_its_witness():
 def test_a_long_read_costs_what_it_is_long():
     """A thousand reads of up to a thousand elements each."""
     rng = random.Random(3)
-    groups, held = [], []
+    groups = []
+    held = []
     for number in range(1000):
         held.append(number)
         groups += [add(0, number), read(1, *rng.sample(held, len(held)))]

@@ -37,7 +37,8 @@ CASES = [json.loads(line) for line in Path(__file__).with_name("hard_cases.jsonl
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["catches"][0])
 def test_an_order_is_legal_and_a_core_is_refuted_by_itself(drawn, case):
-    model, initial = case["model"], tuple(case["initial"])
+    model = case["model"]
+    initial = tuple(case["initial"])
     operations = [drawn.operation(*each) for each in case["operations"]]
     assert drawn.linearizable(model, operations, initial) is case["valid"]
     outcome = ALGORITHMS[model].decide(*drawn.columns(operations, model, initial), Watch(Budget()))

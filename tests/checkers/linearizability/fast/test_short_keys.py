@@ -35,7 +35,8 @@ def interleaved(histories, rng):
 
 @pytest.mark.slow
 def test_no_key_is_ordered_that_brute_force_refutes(drawn):
-    rng, ordered = random.Random(1), 0
+    rng = random.Random(1)
+    ordered = 0
     for first in range(len(drawn) - 3):
         histories, truths = zip(*drawn[first : first + 3], strict=True)
         columns = normalise(interleaved(histories, rng), CasRegister(), None, keyed=True)

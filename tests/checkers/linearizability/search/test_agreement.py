@@ -90,7 +90,9 @@ _event = st.tuples(
 @given(st.lists(_event, min_size=2, max_size=14))
 def test_arbitrary_results_are_judged_as_brute_force_judges_them(small, events):
     """Results here come from nowhere: most histories are wrong, in ways that no simulation produces."""
-    lines, running, begun = [], {}, 0
+    lines = []
+    running = {}
+    begun = 0
     for process, f, value, end in events:
         if process in running:
             function, asked = running.pop(process)

@@ -136,7 +136,9 @@ def test_both_agree_with_brute_force_on_new_histories(small, seeds):
 
 def _counted(rng, model, operations):
     """Return lines of a counter whose reads may be wrong, told in order."""
-    lines, running, state = [], {}, 0
+    lines = []
+    running = {}
+    state = 0
     while operations or running:
         process = rng.randrange(4)
         if process in running:
@@ -223,15 +225,20 @@ def busy_lines(rng, operations, clients, *, values=5, crashed=0, corrupt=0):
     """Return lines of a cas register under load: every client always has a call open, or nearly so."""
     when = sorted(rng.sample(range(operations), crashed + corrupt))
     rng.shuffle(when)
-    crashes, wrong = set(when[:crashed]), set(when[crashed:])
-    lines, running, state, begun = [], {}, 0, 0
+    crashes = set(when[:crashed])
+    wrong = set(when[crashed:])
+    lines = []
+    running = {}
+    state = 0
+    begun = 0
     while begun < operations or running:
         process = rng.randrange(clients)
         if process not in running:
             if begun == operations:
                 continue
             f = rng.choice(("read", "write", "cas"))
-            new, old = rng.randrange(values), rng.randrange(values)
+            new = rng.randrange(values)
+            old = rng.randrange(values)
             value = {"read": None, "write": new, "cas": [old, new]}[f]
             running[process] = [begun, f, value, None, True]
             begun += 1
@@ -392,7 +399,8 @@ def test_the_greedy_search_finds_most_linearizations_and_none_where_there_is_non
             outcome, key = _greedily(CasRegister(), lines, None)
             exists = isinstance(configuration_graph.decide(*key, Budget()), Linearization)
             assert exists or outcome is None, seed
-            found, linearizable = found + (outcome is not None), linearizable + exists
+            found = found + (outcome is not None)
+            linearizable = linearizable + exists
     assert 350 > linearizable >= found > 0.9 * linearizable
 
 

@@ -57,7 +57,8 @@ def one_key(history, model, initial=None):
 
 @each_case_of("hard_cases.jsonl")
 def test_each_algorithm_that_decides_is_right(small, case):
-    history, model = history_of(case["events"]), MODELS[case["model"]]()
+    history = history_of(case["events"])
+    model = MODELS[case["model"]]()
     assert small.brute_force(small.calls_of(history)) is case["valid"]
     calls, kinds = one_key(history, model)
     outcomes = [registers.decide(calls, kinds, Watch(Budget()))]

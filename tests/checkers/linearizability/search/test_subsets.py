@@ -43,9 +43,12 @@ def test_any_calls_through_any_window_are_refuted_exactly_if_the_plain_walk_refu
     monkeypatch.setattr(minimize, "subsets_of", lambda *_: None)
     answers = Counter()
     for seed in range(200):
-        rng, (model, history) = random.Random(seed), drawn(small, seed)
+        rng = random.Random(seed)
+        (model, history) = drawn(small, seed)
         key = key_of(history, model)
-        calls, subsets, plain = key[0], subsets_of(*key), minimize.Reduction(*key)
+        calls = key[0]
+        subsets = subsets_of(*key)
+        plain = minimize.Reduction(*key)
         end = rng.choice(calls.returns)
         starting = [window for batch in windows(calls, plain.kinds, end) for window in batch.windows]
         for window in (plain.everything, plain.everything._replace(end=end), *starting):
@@ -62,7 +65,8 @@ def test_the_table_of_appends_decides_as_the_model_does(small, initial):
     for seed in (seed for seed in range(400) if seed % len(SHAPES) >= 2):
         model, history = drawn(small, seed, operations=9)
         key = key_of(history, model, initial)
-        walked, compiled = configuration_graph.decide(*key), run.decide(*key)
+        walked = configuration_graph.decide(*key)
+        compiled = run.decide(*key)
         assert type(compiled) is type(walked), seed
         if isinstance(walked, Refutation):
             assert compiled.cut.stuck == walked.cut.stuck, seed
@@ -78,7 +82,8 @@ def test_a_cas_that_compared_unequal_excludes_what_appends_left(small, excluded,
 
 def test_a_question_that_takes_too_many_steps_has_no_answer_and_spoils_no_other(small):
     key = key_of(build_history(small.sequence(*[("write", 1), ("read", 1)] * 20, ("read", 2))), CasRegister())
-    subsets, window = subsets_of(*key), minimize.Reduction(*key).everything
+    subsets = subsets_of(*key)
+    window = minimize.Reduction(*key).everything
     assert subsets.refuted(range(41), window, 10)[0] is None
     assert subsets.refuted(range(40), window, 1000)[0] is False
     assert subsets.refuted(range(41), window, 1000)[0] is True

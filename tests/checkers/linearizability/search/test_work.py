@@ -23,7 +23,8 @@ MODELS = {model.name: model for model in BUILT_IN}
 
 def proved(model, lines):
     """Return the verified result of a check, and its work."""
-    history, budget = build_history(lines), Budget(configurations=2_000_000)
+    history = build_history(lines)
+    budget = Budget(configurations=2_000_000)
     result = check_linearizable(history, MODELS[model], budget=budget)
     assert verify(result.certificate, history).holds is True
     return result, budget.spent
@@ -73,7 +74,8 @@ def test_the_greedy_search_forgets_the_timeouts_that_it_has_used():
 
 
 def test_transactions_get_one_optimistic_search(monkeypatch):
-    begun, problem_of = [], optimistic.problem_of
+    begun = []
+    problem_of = optimistic.problem_of
     monkeypatch.setattr(optimistic, "problem_of", lambda *key: begun.append(key) or problem_of(*key))
     monkeypatch.setattr(optimistic, "PATIENCE_STEPS", 0)
     assert proved("multi-register", history_of("multi-register", 60, clients=3))[0].valid is True

@@ -78,4 +78,6 @@ class Compacting(Elected):
 
 
 class WithoutLeads(Elected):
-    leads, leaders, startup = Servers.leads, {}, 6
+    leads = Servers.leads
+    leaders = {}
+    startup = 6

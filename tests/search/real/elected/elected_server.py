@@ -46,7 +46,8 @@ def call(peer, request):
 
 
 def leak_timers():
-    timers, ticked = TIMERS, time.monotonic()
+    timers = TIMERS
+    ticked = time.monotonic()
     while timers:
         time.sleep(HEARTBEAT)
         last, ticked = ticked, time.monotonic()
@@ -56,7 +57,8 @@ def leak_timers():
 
 class Disk:
     def __init__(self):
-        self.failed_at, self.slow_syncs = None, 0
+        self.failed_at = None
+        self.slow_syncs = 0
 
     def save(self, state):
         is_rotated = self.failed_at and time.monotonic() > self.failed_at + ROTATION_DELAY
@@ -79,9 +81,12 @@ class Disk:
 
 class Node:
     def __init__(self):
-        self.lock, self.disk = threading.Lock(), Disk()
-        self.leads, self.heard = None, time.monotonic()
-        self.term, self.vote = 0, None
+        self.lock = threading.Lock()
+        self.disk = Disk()
+        self.leads = None
+        self.heard = time.monotonic()
+        self.term = 0
+        self.vote = None
         self.entry = {"version": [0, 0], "data": {}, "members": first_members, "removals": 0}
         if Path("state").exists():
             self.term, self.vote, self.entry = json.loads(Path("state").read_text())
@@ -95,12 +100,15 @@ class Node:
 
     def see_term(self, term):
         if term > self.term:
-            self.leads, self.term, self.vote = None, term, None
+            self.leads = None
+            self.term = term
+            self.vote = None
             self.save()
 
     def has_majority(self, *request):
         members = self.entry["members"]
-        agreed, calls = 1, [pool.submit(call, peer, request) for peer in members if peer != address]
+        agreed = 1
+        calls = [pool.submit(call, peer, request) for peer in members if peer != address]
         for done in as_completed(calls):
             term, agrees = done.result()
             if term > self.term:
@@ -127,7 +135,8 @@ class Node:
                     self.campaign()
 
     def campaign(self):
-        self.term, self.vote = 2 if bug == "reuses-term" else self.term + 1, address
+        self.term = 2 if bug == "reuses-term" else self.term + 1
+        self.vote = address
         self.save()
         if self.has_majority("vote", self.term, address, self.entry["version"]):
             self.leads = self.term
@@ -139,25 +148,30 @@ class Node:
         is_free = self.vote in (None, candidate) or bug == "reuses-term"
         agrees = term == self.term and is_free and version >= self.entry["version"]
         if agrees:
-            self.vote, self.heard = candidate, time.monotonic()
+            self.vote = candidate
+            self.heard = time.monotonic()
             self.save()
         return [self.term, agrees]
 
     def on_append(self, term, entry):
         self.see_term(term)
         if term == self.term:
-            self.leads, self.heard, self.unloaded = None, time.monotonic(), set()
+            self.leads = None
+            self.heard = time.monotonic()
+            self.unloaded = set()
             if entry["version"] > self.entry["version"]:
                 self.entry = entry
                 self.save()
         return [self.term, term == self.term]
 
     def on_client(self, f, key=None, value=None):
-        data, members = self.entry["data"], set(self.entry["members"])
+        data = self.entry["data"]
+        members = set(self.entry["members"])
         if not self.leads or (f == "remove" and key == address):
             return ["refused", None]
         if f == "read":
-            is_done, value = self.commit(), None if key in self.unloaded else data.get(key)
+            is_done = self.commit()
+            value = None if key in self.unloaded else data.get(key)
         elif f in ("write", "add"):
             self.unloaded.discard(key)
             is_done = self.commit(data={**data, key: [*data.get(key, []), value] if f == "add" else value})
@@ -186,7 +200,8 @@ class Handler(socketserver.StreamRequestHandler):
 
 
 class Server(socketserver.ThreadingTCPServer):
-    allow_reuse_address, request_queue_size = True, 128
+    allow_reuse_address = True
+    request_queue_size = 128
 
     def handle_error(self, *_):
         """Callers often give up before they have their answer."""

@@ -133,7 +133,10 @@ class Cluster:
         machine = self.machines[name]
         assert machine.node is None
         machine.incarnation += 1
-        machine.pending, machine.waiting, machine.timers, machine.durable = deque(), deque(), {}, -1
+        machine.pending = deque()
+        machine.waiting = deque()
+        machine.timers = {}
+        machine.durable = -1
         member = next(each for each in self.members if each.name == name)
         machine.node = self.node_class(member, self.members)
         machine.node.has_original_disk = True

@@ -119,7 +119,8 @@ def test_with_the_current_term_rule_the_early_change_is_refused_and_nothing_is_l
 
 
 def injected(cluster):
-    victim, fault = cluster.random.choice(cluster.names), cluster.random.randrange(6)
+    victim = cluster.random.choice(cluster.names)
+    fault = cluster.random.randrange(6)
     if cluster.node(victim) is None:
         cluster.restart(victim)
     elif fault == 0:
@@ -133,7 +134,8 @@ def injected(cluster):
 
 def change_at_random(cluster, seconds):
     """Ask every node for changes while nodes and links fail, then heal all."""
-    end, number = cluster.time + int(seconds * SECOND), 0
+    end = cluster.time + int(seconds * SECOND)
+    number = 0
     while cluster.time < end:
         number += 1
         kind = cluster.random.choice(("add_server", "remove_server"))

@@ -49,7 +49,9 @@ def datagram_to_nobody():
     return after(made.connect(address), made.send(b"x"), made.recv(1))
 
 
-closed, (one, two), (three, four) = bound(), pair(), pair()
+closed = bound()
+(one, two) = pair()
+(three, four) = pair()
 first, second = socket.socketpair(type=socket.SOCK_DGRAM)
 shared = bound(option=socket.SO_REUSEPORT)
 for call in (
