@@ -196,14 +196,33 @@ def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict
 def render_campaign_junit(summary: Mapping[str, Any]) -> str:
     """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
-    Unexpected findings are failures, expected ones are skipped, and doubts are errors.
+    Unexpected findings are failures, expected ones are skipped, and doubts are errors. CI follows a case by
+    its name and that of its suite, so neither has a time, a count or a seed in it.
     """
     coverage = [
         (f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}", each["runs"])
         for each in summary["coverage"]
     ]
     cases = [*map(_finding_case, summary["findings"]), *(JunitCase(*each) for each in _cases(summary))]
-    return render_suites(Suite(summary["campaign"], cases, summary["seconds"], coverage))
+    properties = [("campaign", summary["campaign"]), *coverage]
+    properties += [(what(test), _runs_in_words(test)) for test in summary["tests"]]
+    name = Path(summary["plan"]).stem
+    return render_suites(Suite(name, _told_apart(cases), summary["seconds"], properties))
+
+
+def _runs_in_words(test: Mapping[str, Any]) -> str:
+    return plural(test["runs"], "run") + (", barely searched" if test.get("too_few") else "")
+
+
+def _told_apart(cases: Sequence[JunitCase]) -> list[JunitCase]:
+    """Number the cases that repeat a name, since GitLab keeps only one of those."""
+    seen: Counter[tuple[str, str]] = Counter()
+    distinct = []
+    for case in cases:
+        seen[case.group, case.name] += 1
+        number = seen[case.group, case.name]
+        distinct.append(case._replace(name=f"{case.name} ({number})") if number > 1 else case)
+    return distinct
 
 
 def _finding_case(finding: Mapping[str, Any]) -> JunitCase:
@@ -225,14 +244,15 @@ def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
     for each in summary["bounds"]:
         word = {"missed": "failure", "undecided": "skipped", "kept": ""}[each["state"]]
         yield "bounds", f"{each['test']}: {each['bound']}", word, each["told"]
-    for each in summary["tests"]:
-        few = ", barely searched" if each.get("too_few") else ""
-        word = "" if each["runs"] else "skipped"
-        yield "tests", f"{what(each)}: {plural(each['runs'], 'run')}{few}", word, "This test was not run."
-    for each in summary["failed"]:
-        yield "could not run", f"run {each['number']}", "error", each["reason"]
-    for number, doubt in enumerate(summary["doubts"], 1):
-        yield "doubts", str(number), "error", doubt
+    for test in summary["tests"]:
+        yield "tests", what(test), "" if test["runs"] else "skipped", "This test was not run."
+    failed = " ".join(dict.fromkeys(run["reason"] for run in summary["failed"]))
+    yield "campaign", "every run was carried out", "error" if summary["failed"] else "", failed
+    doubts = " ".join(summary["doubts"])
+    yield "campaign", "the runs are conclusive", "error" if doubts else "", doubts
+    # A crash that did not come back fails the night, and has no finding.
+    is_unexplained = summary["valid"] is False and not any(found["wanting"] for found in summary["findings"])
+    yield "campaign", "no failure without a finding", "failure" if is_unexplained else "", summary["reason"]
 
 
 def what(test: Mapping[str, Any]) -> str:

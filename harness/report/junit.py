@@ -71,7 +71,8 @@ def _suite(suite: Suite) -> ET.Element:
         if case.outcome:
             kind = {"type": case.kind} if case.kind else {}
             outcome = ET.SubElement(child, case.outcome, kind, message=printable(case.message))
-            outcome.text = "\n".join(map(printable, case.details))
+            # GitLab shows only the text, and other services only the message.
+            outcome.text = "\n".join(map(printable, [case.message, *case.details]))
     return element
 
 

@@ -4,6 +4,7 @@ import datetime as dt
 import json
 import shutil
 from pathlib import Path
+from xml.etree import ElementTree as ET
 
 import pytest
 
@@ -98,6 +99,20 @@ def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
     summary = conclude(VALID, {"verdict": "failed", "reason": "died"})
     assert summary["exit_code"] == 70
     assert '<error message="died"' in render_campaign_junit(summary)
+
+
+def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_text(conclude, tmp_path):
+    def report(*runs):
+        summary = conclude(*runs) | {"campaign": f"night of {len(runs)} runs"}
+        shutil.rmtree(tmp_path / "store")
+        return ET.fromstring(render_campaign_junit(summary))
+
+    green = report(VALID)
+    red = report(VALID, VALID, {"verdict": "failed", "reason": "died"})
+    assert [part.get("name") for part in (green, *green.iter("testcase"))] == [
+        part.get("name") for part in (red, *red.iter("testcase"))
+    ]
+    assert next(red.iter("error")).text == "died"
 
 
 def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
