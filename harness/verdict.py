@@ -2,7 +2,8 @@
 
 Every verdict is made by `conclude`, so all follow the same rules. Invalid outranks unknown, which outranks
 valid. A failed sanity check turns valid into unknown and never hides invalid. A missed requirement leaves a
-run valid but changes the exit code. The JSON form is what `--json` prints and what `verdict.json` holds.
+run valid but changes the exit code. The violations get their order here, once, and the reason tells of the
+first (`findings/leading.py`). The JSON form is what `--json` prints and what `verdict.json` holds.
 """
 
 from __future__ import annotations
@@ -216,8 +217,8 @@ class Verdict:
 
     @property
     def violations(self) -> list[Violation]:
-        """Every violation, in the order of the checks."""
-        return [violation for check in self.checks for violation in check.violations]
+        """Every violation. The first is the one that the reason, the witness and the story tell of."""
+        return _violations_of(self.checks)
 
     @property
     def causes(self) -> tuple[Cause, ...]:
@@ -343,8 +344,15 @@ def conclude(
     valid = worst([check.valid for check in checks])
     if valid is True and not all(gate.held for gate in gates):
         valid = "unknown"
+    checks = _with_clearest_first(checks, is_of_file=more.get("history") is not None)
     reason = _reason(valid, checks, gates, requirements)
-    sentences = [reason, not_promised] if valid is True else [cut_short, reason, not_promised]
+    if valid is True:
+        sentences = [reason, not_promised]
+    elif valid is False:
+        earlier = _before_any_fault(_violations_of(checks), more.get("context"), more.get("history"))
+        sentences = [reason, earlier, cut_short, not_promised]
+    else:
+        sentences = [cut_short, reason, not_promised]
     return Verdict(
         valid=valid,
         reason=" ".join(filter(None, sentences)),
@@ -355,6 +363,48 @@ def conclude(
     )
 
 
+def ordered_violations(checks: Sequence[CheckResult]) -> list[Violation]:
+    """Return the violations of a run's checks in the order that its verdict will have them."""
+    return _violations_of(_with_clearest_first(checks, is_of_file=False))
+
+
+def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> Sequence[CheckResult]:
+    if all(len(check.violations) <= 1 for check in checks):
+        return checks
+    from .findings.leading import put_clearest_first
+
+    return [
+        put_clearest_first(check, is_of_file=is_of_file) if check.violations else check for check in checks
+    ]
+
+
+def _leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]:
+    if sum(bool(check.violations) for check in checks) <= 1:
+        return checks
+    from .findings.leading import leading_check
+
+    leading = leading_check(checks)
+    return [leading, *(check for check in checks if check is not leading)]
+
+
+def _violations_of(checks: Sequence[CheckResult]) -> list[Violation]:
+    return [violation for check in _leading_check_first(checks) for violation in check.violations]
+
+
+def _before_any_fault(
+    violations: Sequence[Violation], context: Mapping[str, Any] | None, history: History | None
+) -> str:
+    """Return a sentence on a violation that came before any fault, unless the leading one did too."""
+    if len(violations) <= 1:
+        return ""
+    from .findings.before_faults import earlier_in_file, earlier_in_run
+
+    earlier = (
+        earlier_in_run(violations, context or {}) if history is None else earlier_in_file(violations, history)
+    )
+    return "" if earlier is None else f"Another violation came earlier, before any fault: {earlier.summary}"
+
+
 def _reason(
     valid: Valid, checks: Sequence[CheckResult], gates: Sequence[Gate], requirements: Sequence[Requirement]
 ) -> str:
@@ -363,7 +413,7 @@ def _reason(
         kept = " ".join(dict.fromkeys(check.reason for check in checks))
         missed = ", ".join(each.requirement for each in requirements if not each.held)
         return f"The run did not meet {missed}. Otherwise it is valid: {kept}" if missed else kept
-    for check in checks:
+    for check in _leading_check_first(checks):
         if check.valid is valid:
             return check.reason
     failed = [gate.gate for gate in gates if not gate.held]

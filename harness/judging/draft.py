@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from .. import parts
 from ..backends.capabilities import is_adapter
+from ..verdict import ordered_violations
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -50,8 +51,8 @@ class Draft:
 
     @property
     def violations(self) -> list[Violation]:
-        """Every violation, in the order of the checks."""
-        return [violation for result in self.results for violation in result.violations]
+        """Every violation, in the order of the verdict."""
+        return ordered_violations(self.results)
 
 
 def amendments(run: StoredRun) -> Iterator[Callable[[StoredRun, Draft], None]]:

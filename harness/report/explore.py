@@ -13,7 +13,6 @@ from .coverage import render_coverage
 from .progress import LOG_LINE_SECONDS, LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
-from .witness.view import clearest_first
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -127,9 +126,7 @@ def with_found(
 ) -> str:
     """Show what a search found by the witness in its run's verdict; without one, by its summary."""
     violations = (run or {}).get("violations", ())
-    of_its_kind = clearest_first(
-        [violation for violation in violations if violation["kind"] == found["kind"]]
-    )
+    of_its_kind = [violation for violation in violations if violation["kind"] == found["kind"]]
     context = (run or {}).get("context")
     return with_witness(
         head, next(iter(of_its_kind), found), context, rest, width, title=title_of_run(violations)

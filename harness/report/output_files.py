@@ -128,7 +128,7 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
             from ..judging.symptoms import with_symptoms
 
             checks = [with_symptoms(check, verdict.history) for check in verdict.checks]
-            document["violations"] = [found.to_json() for check in checks for found in check.violations]
+            document["violations"] = [found.to_json() for found in replace(verdict, checks=checks).violations]
     return document
 
 

@@ -23,7 +23,7 @@ from ..support.log_lines import MAX_LINE_CHARACTERS, MAX_UNPACKED_BYTES, open_lo
 from ..support.node_logs import BYTES_BEFORE, LAG_SECONDS, LogLine, NodeLog, logs_of_run, most_telling
 from .logs import last_lines
 from .text import clock, plural, printable, shorten
-from .witness.view import WitnessView, clearest_first, witness_of
+from .witness.view import WitnessView, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -90,7 +90,7 @@ def story_of(verdict: Mapping[str, Any], violation: Mapping[str, Any] | None = N
     """Return the story of a violation, by default the first shown, in a real run or a Jepsen folder."""
     if not verdict.get("violations"):
         return None
-    violation = violation or clearest_first(verdict["violations"])[0]
+    violation = violation or verdict["violations"][0]
     context = verdict.get("context") or {}
     if not verdict.get("run"):
         if "logs" not in context:

@@ -45,7 +45,7 @@ from .sql import render_witness_page
 from .stored_story import read_story
 from .text import clock, plural, printable
 from .witness.page import common_parts
-from .witness.view import clearest_first, witness_of
+from .witness.view import witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -218,9 +218,7 @@ def with_stored_context(
 
 def violation_time(verdict: Mapping[str, Any]) -> int | None:
     """Return when the violation that a report shows first was seen, in nanoseconds."""
-    moments = (
-        witness_of(each, verdict.get("context")).moment for each in clearest_first(verdict["violations"])
-    )
+    moments = (witness_of(each, verdict.get("context")).moment for each in verdict["violations"])
     return next((round(each * SECOND) for each in moments if each is not None), None)
 
 
@@ -339,7 +337,7 @@ def _diagrams(
             "no_diagram": "The messages are not drawn: the code has changed, so the run no longer repeats."
         }
     assessment = assess(resolved, again)
-    first = next((violation["summary"] for violation in clearest_first(verdict["violations"])), "")
+    first = next((violation["summary"] for violation in verdict["violations"]), "")
     return {
         "diagram": render_lamport(spec, again, assessment),
         "close_up": render_close_up(spec, again, assessment, first),

@@ -75,16 +75,6 @@ def render_verdict(
         return joined([[*head, *indented(tested)], *after])
     if verbose:
         return joined([*every_violation(verdict, head, width), further, tested, *after])
-    from .witness.view import clearest_first
-
-    first, violations = violations[0], clearest_first(violations)
-    if violations[0] is not first:
-        # Only an anomaly of the same class rules out the same levels, which the rest of the reason names.
-        reason = str(verdict.get("reason"))
-        summary = str(violations[0].get("summary"))
-        if violations[0].get("kind") == first.get("kind") and str(first.get("summary")) in reason:
-            summary = reason.replace(str(first.get("summary")), summary)
-        head = headline({**verdict, "reason": summary}, width, colour=colour)
     tested = [*_other_violations(violations, width), *tested]
     return with_witness(head, violations[0], context, [tested, *after], width)
 
@@ -168,7 +158,7 @@ def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = No
     """Return the verdict's word and its reason."""
     missed = any(not each["held"] for each in verdict.get("requirements", ()))
     word = "MISSED" if missed and verdict["valid"] is True else WORDS.get(verdict.get("valid", ""), "UNKNOWN")
-    reason = _crash_and_more(verdict) + str(verdict.get("reason", ""))
+    reason = str(verdict.get("reason", "")) + _crash_and_more(verdict)
     offers = [Offer(**offer) for offer in verdict.get("offers", ())]
     lines = list(_with_offers(reason, offers, width, f"{word}  "))
     return coloured(lines, word, colour=colour)
@@ -179,9 +169,10 @@ def _crash_and_more(verdict: Mapping[str, Any]) -> str:
     kinds = {violation.get("kind") for violation in verdict.get("violations", ())}
     if "run" not in verdict or "CRASH" not in kinds or len(kinds) == 1:
         return ""
-    from ..findings.fingerprint import OUTAGES, title_of_run
+    from ..findings.fingerprint import fingerprints, title_of_run
 
-    return f"{title_of_run(verdict['violations'])}. " if kinds - {"CRASH", *OUTAGES} else ""
+    has_several = len(fingerprints("", verdict["violations"])) > 1
+    return f" This run's findings: {title_of_run(verdict['violations'])}." if has_several else ""
 
 
 def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> Iterator[str]:

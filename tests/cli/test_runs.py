@@ -279,7 +279,7 @@ def test_fail_fast_stops_a_run_at_the_first_violation_with_the_verdict_of_a_chec
     ended = judged("run", "kv", "--bug", "ack-before-sync", "--seed", 1, "--fail-fast", "--time-limit", 60)
     assert ended.code == 1, ended.verdict.get("reason")
     assert ended.kinds == {"LIN"}
-    assert ended.verdict["reason"].startswith("The run was stopped at the first violation. ")
+    assert " The run was stopped at the first violation." in ended.verdict["reason"]
     last = json.loads((ended.run / "history.jsonl").read_text().splitlines()[-1])
     assert last["time"] < 50e9
     again = splitbrain("check", ended.run)

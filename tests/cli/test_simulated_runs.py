@@ -157,7 +157,7 @@ def test_fail_fast_ends_a_simulated_run_at_its_first_violation(shared_run, split
     assert (whole.code, ended.code) == (1, 1)
     assert ended.kinds <= whole.kinds
     assert ended.verdict["operations"] < whole.verdict["operations"]
-    assert ended.verdict["reason"].startswith("The run was stopped at the first violation. ")
+    assert " The run was stopped at the first violation." in ended.verdict["reason"]
 
 
 @pytest.mark.slow

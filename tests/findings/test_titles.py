@@ -5,6 +5,7 @@ from hashlib import sha256
 import pytest
 
 from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.compat.findings import as_stale_read, current_id
 from splitbrain.findings.fingerprint import fingerprint, title_of_run
 from splitbrain.findings.titles import BY_KIND, best_title, title_of
@@ -12,8 +13,7 @@ from splitbrain.histories import build_history
 from splitbrain.judging.symptoms import with_symptoms
 from splitbrain.plugins import registry
 from splitbrain.report.verdict import render_verdict
-from splitbrain.report.witness.view import clearest_first
-from splitbrain.verdict import KINDS
+from splitbrain.verdict import KINDS, conclude
 
 
 def violation(story, **signature):
@@ -100,14 +100,19 @@ def test_a_crash_does_not_hide_lost_data():
     assert title_of_run(violations) == "Crash in append; lost write"
     verdict = {"valid": False, "run": "r", "reason": "n1 exited.", "violations": violations}
     assert render_verdict(verdict, colour=False).startswith(
-        "INVALID  Crash in append; lost write. n1 exited."
+        "INVALID  n1 exited. This run's findings: Crash in append; lost write."
     )
+
+
+def in_order(violations):
+    found = [Violation(**violation) for violation in violations]
+    return conclude([CheckResult("linearizable", False, "", "", found)]).to_json()["violations"]
 
 
 def test_the_witness_with_ordinary_values_is_shown():
     huge = violation(f"write {2**62}, write 2, read {2**62}")
     plain = violation(LOST)
-    assert clearest_first([huge, plain]) == [plain, huge]
+    assert in_order([huge, plain]) == [plain, huge]
 
 
 def test_the_title_of_a_broken_protocol_says_what_clients_saw_in_any_of_its_runs():
@@ -141,4 +146,4 @@ def test_a_lost_entry_is_one_finding_whichever_notes_show_it_and_the_old_ids_lea
 @pytest.mark.parametrize("signature", [{}, {"shape": "read", "seen": 1}])
 def test_the_title_of_a_run_agrees_with_the_witness_below_it(signature):
     violations = [violation(story, **signature) for story in (f"{LOST}, read 2", LOST, LOST)]
-    assert title_of_run(violations).lower() == title_of(clearest_first(violations)[0])
+    assert title_of_run(violations).lower() == title_of(in_order(violations)[0])

@@ -15,8 +15,7 @@ from splitbrain.report.verdict import render_verdict
 from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
-INVALID  Crash (last); clients saw: answers that contradict each other. Key "x" is not linearizable:
-  read 1 (process 2, position 10) is stale.
+INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
   n1 answered `read 1` at 2.100 s, during partition (n1 cut off from n2) since 0.500 s.
 
      time  node  process  position
@@ -120,11 +119,6 @@ def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_r
     text = render_verdict(verdict, width=100, verbose=True)
     assert text.count("n2 voted for n1 and for n3") == 1
     assert "- Term 19 had two leaders.\n  and 3 more" in text
-
-
-def test_a_violation_with_a_short_argument_is_shown_before_one_that_took_a_search(invalid):
-    invalid["violations"][0]["evidence"]["cut"] = {"stuck": 10}
-    assert "n1 and n3 were both elected" in render_verdict(invalid, width=100, colour=False).splitlines()[0]
 
 
 def test_evidence_of_a_kind_nobody_knows_is_shown_as_it_is():

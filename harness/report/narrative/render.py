@@ -14,9 +14,9 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.steps import Steps
 from ...spec.members import as_typed
-from ...verdict import kind_in_words
+from ...verdict import kind_in_words, ordered_violations
 from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
-from ..witness.view import POSITIONS, clearest_first
+from ..witness.view import POSITIONS
 from .arrivals import arrival_sentences, mishaps_in_words
 from .events import RunEvents, read_events
 from .faults_and_notes import incident_sentences, note_sentences
@@ -108,8 +108,8 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
     )
     if not assessment.violations:
         return wrap(f"{text} No violation was found.", width)
-    first = clearest_first([each.to_json() for each in assessment.violations])[0]
-    return [*wrap(first["summary"], width, "INVALID  ", GAP), *wrap(text, width, GAP)]
+    first = ordered_violations(assessment.checks)[0]
+    return [*wrap(first.summary, width, "INVALID  ", GAP), *wrap(text, width, GAP)]
 
 
 def _left_out(case: RunSpec) -> str:

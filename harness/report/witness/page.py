@@ -24,7 +24,7 @@ from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
 from .orders import draw_orders, orders_graph
 from .svg import draw_bars
-from .view import POSITIONS, WitnessEvent, WitnessView, clearest_first, witness_of
+from .view import POSITIONS, WitnessEvent, WitnessView, witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -59,7 +59,7 @@ def common_parts(
 
     `with_charts` adds the data for the charts of a history that is no run.
     """
-    violations = clearest_first(verdict.get("violations", ()))
+    violations = verdict.get("violations", ())
     lost, lost_in_all = lost_rows(violations, history)
     losses = [each for each in violations if "lost" in (each.get("evidence") or {})]
     if lost:  # the table has them all

@@ -6,10 +6,7 @@ the only module of the reports that reads them. All texts in the view are safe t
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Any, NamedTuple
-
-from splitbrain.checkers.isolation import levels
 
 from ..text import as_json, clock, printable
 from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
@@ -34,8 +31,6 @@ NOT_SHOWN = (
     "holds",
     "commonest_error",
 )
-UNUSUAL_VALUE = re.compile(r"\w{8}|-\d|\\|''")
-"""A long or negative number, and a long, escaped or empty text."""
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 
@@ -239,48 +234,6 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         by_position=any(each.line is None for each in events)
         or bool(mentioned & {"position", "transaction"}),
     )
-
-
-def clearest_first(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return the violations with the one that is easiest to follow first.
-
-    Of several kinds, those that only a search could show come last. Of the cycles that show one anomaly, by
-    sessions and by real time, the shortest comes first. Of the keys of a run that missed a write, that with
-    ordinary values and the fewest operations does. A real server's stay in the order of time.
-    """
-
-    def searched(violation: Mapping[str, Any]) -> bool:
-        evidence = violation.get("evidence") or {}
-        return "cut" in evidence and not evidence.get("circle")
-
-    def anomaly(violation: Mapping[str, Any]) -> str:
-        name = str((violation.get("evidence") or {}).get("anomaly", ""))
-        return name.removesuffix(levels.PROCESS).removesuffix(levels.REALTIME)
-
-    ordered = list(violations)
-    if len({each.get("kind") for each in violations}) > 1:
-        ordered.sort(key=searched)
-    if ordered and anomaly(ordered[0]):
-        alike = [each for each in ordered if anomaly(each) == anomaly(ordered[0])]
-        shortest = min(alike, key=lambda each: len(each["evidence"].get("circle", ())))
-        ordered.sort(key=lambda each: each is not shortest)
-    elif ordered and _missed_a_write(ordered[0]):
-        from ...findings.titles import agreeing_with_title
-
-        simplest = min(agreeing_with_title([*filter(_missed_a_write, ordered)]), key=_difficulty)
-        ordered.sort(key=lambda violation: violation is not simplest)
-    return ordered
-
-
-def _missed_a_write(violation: Mapping[str, Any]) -> bool:
-    evidence = violation.get("evidence") or {}
-    return "symptom" in evidence and "signature" not in evidence
-
-
-def _difficulty(violation: Mapping[str, Any]) -> tuple[bool, int]:
-    operations = violation["evidence"]["operations"]
-    values = ascii([violation["evidence"]["key"], *((op["value"], op["result"]) for op in operations)])
-    return bool(UNUSUAL_VALUE.search(values)), len(operations)
 
 
 def _with_telling_times(

@@ -8,7 +8,7 @@ from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.models import ListAppend
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
-from splitbrain.report.witness.view import clearest_first
+from splitbrain.verdict import conclude
 
 OK, FAIL = "ok", "fail"
 
@@ -149,8 +149,8 @@ def test_a_run_of_session_edges_is_one_edge():
 
 def test_a_stale_read_is_also_shown_by_real_time_where_that_is_shorter():
     history = one_by_one((0, [a("x", 1)]), (0, [a("y", 1)]), (1, [r("y", 1)]), (1, [r("x")]))
-    found = [each.to_json() for each in check_isolation(history, ListAppend).violations]
-    shown = [(each["evidence"]["anomaly"], len(each["evidence"]["circle"])) for each in clearest_first(found)]
+    violations = conclude([check_isolation(history, ListAppend)], history=history).violations
+    shown = [(found.evidence["anomaly"], len(found.evidence["circle"])) for found in violations]
     assert shown == [("G-single-realtime", 2), ("G-single-process", 4)]
 
 
