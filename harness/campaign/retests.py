@@ -18,7 +18,8 @@ from msgspec.structs import replace
 
 from ..errors import HarnessError, HostsAwayError, UndecidedError, UsageError, writing
 from ..findings.catalog import CLOSED, SMALLEST, Finding, failing_change, findings_of_store
-from ..findings.fingerprint import fingerprint, fingerprints
+from ..findings.fingerprint import fingerprints
+from ..findings.known import Marks
 from ..findings.nights import Night, read_nights, record_nights
 from ..plugins import registry
 from ..plugins.allowed_code import allowed_urls, allowing
@@ -141,10 +142,11 @@ def _simulated(store: Path, due: Retest, night: Night) -> Night:
         raise HarnessError(
             "The finding's replay failed once, and passed when it was repeated: a node is not deterministic."
         )
-    showed = fingerprint(finding.system, kept.to_json()["violations"]).id
-    if showed == finding.id and not regression.shown.same and finding.replay.parent == store / SMALLEST:
+    found = Marks.of_store(store).findings_in(finding.system, kept.to_json()["violations"], case.faults)
+    showed = [fingerprint.id for fingerprint in found]
+    if finding.id in showed and not regression.shown.same and finding.replay.parent == store / SMALLEST:
         write_failure(case, finding.replay)  # so that it repeats exactly with today's code
-    night = _failed(night, finding, regression.shown.assessment.kinds, [showed], run)
+    night = _failed(night, finding, regression.shown.assessment.kinds, showed, run)
     return replace(night, reason=regression.sentence or night.reason) if night.is_failing else night
 
 
@@ -248,7 +250,7 @@ def _failed(
 ) -> Night:
     """Return the night of a replay that failed. Another kind of violation may hide the finding's own."""
     night = replace(night, showed=tuple(showed), where=f"{run.path.parent.name}/{run.path.name}")
-    if finding.kind not in kinds:
+    if finding.kind not in kinds and finding.id not in showed:
         return replace(
             night,
             change="not replayed",

@@ -165,13 +165,6 @@ def _conclude(
     about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
     if quiet := Counter(each.night.words for each in found if not each.night.is_failing):
         about_expected += f" Earlier findings: {_counted(quiet)}."
-    excused = {kind for each in found if not each.is_wanting for kind in each.kinds}
-    if others := sorted(excused - {each.finding.kind for each in found}):
-        about_expected += (
-            " The runs that failed with a known finding also had violations of the kind "
-            f"{', '.join(others)}. That doesn't fail the campaign "
-            "either, although it may be another bug."
-        )
     failing = len({number for each in wanting for number in each.numbers})
     states = _counted(
         Counter("overdue" if each.finding.state == "overdue" else each.night.change for each in wanting)

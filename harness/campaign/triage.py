@@ -61,8 +61,6 @@ class CampaignFinding:
     """The kept run that the finding's sentence describes, or else the quickest kept run."""
     is_first: bool
     """Whether no run before this campaign showed it."""
-    kinds: frozenset[str]
-    """All kinds of violation in its runs."""
 
     @property
     def runs(self) -> int:
@@ -186,8 +184,7 @@ def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
     if night.change == "gone":
         state = "gone"
     elif night.is_failing and state == "gone":
-        is_known = finding.remark.known_until and night.started[:10] <= finding.remark.known_until.isoformat()
-        state = "known" if is_known else "returned"
+        state = "returned"
     elif (
         night.is_failing and state == "fixed" and not is_older_than_fix(finding.remark, night.revision, store)
     ):
@@ -208,14 +205,13 @@ def _found(
         total_runs,
         path,
         is_first=finding.first.at >= campaign.record.started,
-        kinds=frozenset(kind for run in runs for kind in run.kinds),
     )
 
 
 def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known], today: dt.date) -> Finding:
-    """Apply the plan's `[[known]]` entries to a finding. A reported fix takes precedence."""
+    """Apply the plan's `[[known]]` entries to a finding. They don't hold for one that has returned."""
     entries = _known_entries(finding, runs, known)
-    if not entries or finding.state not in OPEN_STATES or finding.remark.fixed_by:
+    if not entries or finding.state not in ("new", "overdue"):
         return finding
     until = min(each.until for each in entries)
     why = ", ".join(dict.fromkeys(each.why for each in entries if each.why))

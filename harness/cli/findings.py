@@ -137,30 +137,35 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 def known(name: str, store: Path, *, until: date, why: str, in_repository: bool = False) -> None:
     """Mark a finding as known until a date. After that date it needs attention again.
 
-    The mark excuses only runs with the same symptom, and with the faults that the bug needs.
+    The mark excuses only the same symptom, in runs with the faults that the bug needs. It ends once the
+    finding is gone.
     """
-    scope = _scope(store, name)
+    finding, scope = _finding_and_scope(store, name)
     narrowing = scope._asdict() if scope else {}
     mark = _mark_in_repository if in_repository else _mark
-    mark(store, name, known_until=until, why=why, fixed_by=None, fixed_at=None, **narrowing)
+    # A finding that is gone has to fail a night when it returns.
+    now = None if finding and finding.state == "gone" else datetime.now(UTC)
+    mark(store, name, known_until=until, known_at=now, why=why, fixed_by=None, fixed_at=None, **narrowing)
     emit(
         scope.sentence if scope else "The next search that has its runs finds out which faults the bug needs."
     )
 
 
-def _scope(store: Path, name: str) -> Scope | None:
-    """Return the scope for a mark on a finding: the one that it has, or else that of its stored runs."""
-    if not store.is_dir() or not hasattr(os, "fork"):
-        return None
-    from ..search.known_bugs import scope_of
-
+def _finding_and_scope(store: Path, name: str) -> tuple[Finding | None, Scope | None]:
+    """Return a finding, and the scope for a mark on it: the one that it has, or that of its stored runs."""
+    if not store.is_dir():
+        return None, None
     with open_findings(store) as (index, found):
         grouping = Grouping(index, datetime.now(UTC).date())
     try:
-        finding = find(found, name).id
+        finding = find(found, name)
     except UsageError:  # a whole ID can be marked without its runs, and marking refuses any other
-        return None
-    return grouping.marks.scope_of(finding) or scope_of(finding, grouping, store)
+        return None, None
+    if not hasattr(os, "fork"):
+        return finding, None
+    from ..search.known_bugs import completed_scope
+
+    return finding, completed_scope(finding.id, grouping, store)
 
 
 @findings.command()
@@ -175,7 +180,7 @@ def fixed(name: str, store: Path, *, revision: str, in_repository: bool = False)
     mark, folder = (_mark_in_repository, Path.cwd()) if in_repository else (_mark, store)
     commit = commit_of(revision, folder)
     now = datetime.now(UTC).replace(microsecond=0)
-    mark(store, name, fixed_by=commit or revision, fixed_at=now, known_until=None)
+    mark(store, name, fixed_by=commit or revision, fixed_at=now, known_until=None, known_at=None)
     if commit is None:
         click.echo(
             f"Git has no commit {revision} at {folder}, so runs with and without the fix can't be told "

@@ -119,12 +119,11 @@ def run(
 
 def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
     """Return whether a run has failed only for findings that are marked as known."""
-    from ..findings.fingerprint import fingerprints
     from ..findings.known import Marks
 
     marks = Marks.of_store(store)
-    found = fingerprints(prepared.resolved.system.name, verdict.to_json()["violations"])
-    findings = [marks.applied_to(fingerprint, prepared.spec.faults) for fingerprint in found]
+    violations = verdict.to_json()["violations"]
+    findings = marks.findings_in(prepared.resolved.system.name, violations, prepared.spec.faults)
     return all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
 
 

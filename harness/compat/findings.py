@@ -5,6 +5,7 @@
     0.8.0     the kinds of edges in a witness of LIN, whether a read or a cas missed a write, and the exit
               status of a crash with a known cause; whether transactions or single operations showed a
               symptom; which notes prove a lost entry or differing logs
+    0.10.0    the anomalies of LIN; whether an outage was of reads, of writes or of all operations
 
 An ID has only digests, so the old shapes are recognised by trying each of them.
 """
@@ -19,7 +20,10 @@ from itertools import combinations, islice, product
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 
 _WITH_FAULTS = re.compile(r"(.+-[0-9a-f]{6})(?:-(?:crash|network|pause|clock|other|none))+")
-_PARTS = re.compile(r"(.+)-(lin|crash|lc|lm)-([0-9a-f]{6})(?:-([0-9a-f]{4})(-no-faults|-under-.+)?)?")
+_PARTS = re.compile(
+    r"(.+)-(lin|crash|lc|lm|unreadable|unwritable)-([0-9a-f]{6})"
+    r"(?:-([0-9a-f]{4})(-no-faults|-under-.+)?)?(-with(?:out)?-.+)?"
+)
 _EDGES = ("overwrites", "reads", "real-time", "value")
 _MISSED_WRITE = {
     signature_digest(shape, without_faults=calm): signature_digest("read", without_faults=calm)
@@ -33,15 +37,16 @@ _WITHOUT_A_CAUSE = {
 MAX_SPELLINGS = 243
 SHAPES_OF_LOGS = {"LC": "committed elected", "LM": "appended appended"}
 """Which notes show a damaged log is chance, so all witnesses get the shape that was the commonest."""
+_ANOMALIES = (
+    *("G0", "G1a", "G1b", "G1c", "G-single", "G-nonadjacent", "G2-item", "G2", "G-monotonic"),
+    *("garbage-read", "incompatible-order", "dirty-update", "internal", "future-read", "fractured-read"),
+    *("causality", "lost-update", "no-order"),
+)
 SHAPES_OF_ANOMALIES = {
     "duplicate-elements": "repeated",
-    **{
-        f"{cycle}-{order}": ""
-        for cycle in ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
-        for order in ("process", "realtime")
-    },
+    **{anomaly + order: "" for anomaly in _ANOMALIES for order in ("", "-process", "-realtime")},
 }
-"""Anomalies of LIN that single operations show too, and their shape there. A search draws the workload."""
+"""The shape of each anomaly of LIN. Which one shows depends on the workload, which a search draws."""
 
 
 def current_id(finding: str) -> str:
@@ -50,15 +55,20 @@ def current_id(finding: str) -> str:
         finding = found[1]
     if not (found := _PARTS.fullmatch(finding)):
         return finding
-    system, kind, symptom, signature, faults = found.groups("")
+    system, kind, symptom, signature, faults, outside_a_mark = found.groups("")
     if kind == "lin":
         symptom = _cycles(system).get(symptom, symptom)
         signature = _MISSED_WRITE.get(signature, signature)
+    elif kind in ("unreadable", "unwritable"):
+        if symptom not in (outages := _outages(system)):
+            return finding
+        kind = "live"
+        symptom = outages[symptom]
     elif shape := SHAPES_OF_LOGS.get(kind.upper()):
         symptom = symptom_digest(system, kind.upper(), shape)
     elif signature and signature not in _WITHOUT_A_CAUSE:
         symptom = symptom_digest(system, "CRASH", "")
-    return "-".join(filter(None, (system, kind, symptom, signature))) + faults
+    return "-".join(filter(None, (system, kind, symptom, signature))) + faults + outside_a_mark
 
 
 def as_stale_read(finding: str) -> str:
@@ -89,4 +99,14 @@ def _cycles(name: str) -> dict[str, str]:
         symptom_digest(system, "LIN", old): symptom_digest(system, "LIN", new)
         for system in _spellings(name)
         for old, new in (shapes | SHAPES_OF_ANOMALIES).items()
+    }
+
+
+@cache
+def _outages(name: str) -> dict[str, str]:
+    """Return the digest of LIVE for that of each other kind of outage."""
+    return {
+        symptom_digest(system, kind, ""): symptom_digest(system, "LIVE", "")
+        for system in _spellings(name)
+        for kind in ("UNREADABLE", "UNWRITABLE")
     }

@@ -24,6 +24,7 @@ from ..store.index import Index
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .fingerprint import broader_ids, fingerprints
 from .grouping import Grouping
+from .known import has_lapsed
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
 from .titles import Title, best_title
@@ -36,7 +37,8 @@ SMALLEST = "findings"
 """The folder of a store with the smallest replay file of each finding that was shrunk."""
 STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
 """Those that need attention come first. `overdue`: known until a day that has passed. `gone`: its replay has
-passed, and no run has shown it since. `seeded`: seen only with a seeded bug."""
+passed, and no run has shown it since. `returned`: one has, whatever an earlier mark says.
+`seeded`: seen only with a seeded bug."""
 OPEN_STATES = STATES[:3]
 CLOSED = ("gone", "fixed")
 
@@ -55,6 +57,7 @@ APPLY_MOVES = (
         json_extract(other.value, '$.shape'), json_extract(other.value, '$.sentence'),
         json_extract(other.value, '$.title'), json_extract(other.value, '$.title_rank')
     FROM json_each(:of_runs) grouped JOIN runs ON runs.path = grouped.key JOIN json_each(other_findings) other
+    WHERE json_extract(grouped.value, '$[' || (other.key + 1) || ']') <> json_extract(grouped.value, '$[0]')
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
@@ -75,7 +78,7 @@ UNION ALL SELECT system, bugs, -count(*) FROM runs
     WHERE is_replay AND verdict NOT IN ('damaged', 'running') GROUP BY system, bugs
 """
 EASIEST_RUN_OF_EACH = """
-SELECT finding, path, backend, bugs, sentence,
+SELECT finding, path, backend, bugs, cause, sentence,
     min(operations + 1e9 * is_replay + 2e9 * (backend <> 'sim') + 4e9 * (bugs <> ''))
 FROM found GROUP BY finding
 """
@@ -191,7 +194,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
             Finding(
                 id=name,
                 system=last["system"],
-                kind=last["cause"],
+                kind=easiest[name]["cause"],
                 shape=last["shape"],
                 sentence=easiest[name]["sentence"],
                 state=_state(remark, seen, nights.get(name, ()), today, index.store),
@@ -352,7 +355,7 @@ def _state(
         return "fixed"
     if is_gone:
         return "gone"
-    if remark.fixed_by:
+    if remark.fixed_by or (remark.known_until and has_lapsed(remark, gone)):
         return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"

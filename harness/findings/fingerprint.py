@@ -2,10 +2,12 @@
 
 Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
 
-    in a history    its anomaly of isolation, or that a value written once appears twice
+    in a history    whether a value written once appears twice. Which anomaly refutes LIN depends on the
+                    workload, so only a weaker level of isolation keeps that
     in notes        the kinds of the notes, in the order in which the violation cites them. Of a lost entry or
                     diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
     a crash         the exception, and the innermost functions of the system's own code
+    an outage       nothing, not even whether the reads, the writes or all operations stopped
 
 That is its *shape*. The system, the kind of violation and the shape make the ID of a simulated failure. Real
 servers have many more ways to fail, so their violations carry a *signature* (`judging/signatures.py`): a
@@ -20,8 +22,10 @@ A mark on a shorter ID holds for the longer ones within its scope (`scope.py`), 
 crash with a known cause has one ID however its process ended (`compat/findings.py`).
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
-client misses. A simulated run belongs to the finding of the violation that is nearest to the cause. Of a real
-server nobody knows which violation follows from which, so each distinct one is a finding.
+client misses. So a violation without a signature *may follow* from the one that is nearest to the cause, and
+then is no finding of its own, unless that one has a mark which was not made for it (`known.py`). A wrong
+answer never follows from a crash, nor an outage from a wrong answer. Of a real server nobody knows which
+violation follows from which, so each distinct one is a finding.
 """
 
 from __future__ import annotations
@@ -34,7 +38,7 @@ from typing import TYPE_CHECKING, Any
 from ..compat.findings import SHAPES_OF_ANOMALIES, SHAPES_OF_LOGS, current_id, keeps_its_edges
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
-from .scope import Failure
+from .scope import UNWRITTEN_VALUE, WRONG_ORDER, Failure
 from .titles import (
     CLIENTS_SAW,
     INTERNAL,
@@ -58,13 +62,14 @@ NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/
 SIGNATURE, UNDER = "signature", "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
 REPEATED = "repeated"
-OUTAGES = ("LIVE", "UNREADABLE")
+OUTAGES = ("LIVE", "UNREADABLE", "UNWRITABLE")
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
 """Signatures that are one finding: which operation meets a lost write, and what it finds, is chance.
 
 One power cut leaves a young key empty and an older key with an old value. So two bugs that differ only in
 that share a finding, until shrinking shows that they need different faults.
 """
+UNWRITTEN_ANOMALIES = ("garbage-read",)
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first."""
 CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
@@ -93,6 +98,8 @@ class Fingerprint:
     faults: tuple[str, ...] | None = field(default=None, compare=False)
     """The faults that can have caused it. None stands for all faults of its run."""
     title_rank: int = field(default=0, compare=False)
+    may_follow: bool = field(default=False, compare=False)
+    """Whether the leading violation of its run may have caused it."""
 
     @property
     def ranked_title(self) -> Title:
@@ -102,7 +109,7 @@ class Fingerprint:
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
         """Return what a mark asks of it."""
         faults = faults_of_run if self.faults is None else self.faults
-        return Failure(self.id, self.symptom, tuple(sorted(faults)))
+        return Failure(self.id, self.symptom, tuple(sorted(faults)), self.may_follow)
 
 
 NOTHING = Fingerprint("", "", "", "")
@@ -127,10 +134,12 @@ def _described(
     if violation["kind"] != "LIN":
         return found
     has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in violations)
-    return replace(found, symptom="unwritten-value" if has_unwritten else "wrong-order")
+    return replace(found, symptom=UNWRITTEN_VALUE if has_unwritten else WRONG_ORDER)
 
 
 def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
+    if evidence.get("anomaly") in UNWRITTEN_ANOMALIES:
+        return True
     return is_alone(evidence) and evidence["operations"][0].get("f") in READS
 
 
@@ -171,25 +180,45 @@ def grouped_shape(violation: Mapping[str, Any]) -> str:
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
-    """Return a finding for each distinct violation of a run, that of `fingerprint` first."""
-    distinct: dict[tuple[str, str], Fingerprint] = {}
+    """Return the findings of a run as they are without any mark, that of `fingerprint` first."""
+    return [found for found in all_fingerprints(system, violations) if not found.may_follow]
+
+
+def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
+    """Return a fingerprint for each distinct violation of a run, that of `fingerprint` first."""
+    distinct: dict[object, Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
-    for violation in _leading_first(violations):
+    ordered = _leading_first(violations)
+    for violation in ordered:
         kind = violation["kind"]
-        signature = violation.get("evidence", {}).get(SIGNATURE)
-        if distinct and (not signature or (has_crashed and kind in OUTAGES)):
-            continue
+        is_signed = _is_signed(violation)
+        if distinct and is_signed and has_crashed and kind in OUTAGES:
+            continue  # nobody restarts a server that has crashed
         finding = _untitled(system, violation)
         # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
-        distinction = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
-        if (kind, distinction) not in distinct:
-            distinct[kind, distinction] = _described(system, violation, violations)
+        blamed = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
+        distinction = (kind, blamed) if is_signed else finding.id
+        if distinction not in distinct:
+            may_follow = bool(distinct) and not is_signed and _may_cause(ordered[0], violation)
+            distinct[distinction] = replace(_described(system, violation, violations), may_follow=may_follow)
     return list(distinct.values())
 
 
+def _is_signed(violation: Mapping[str, Any]) -> bool:
+    return bool(violation.get("evidence", {}).get(SIGNATURE))
+
+
+def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """A crash leads to further crashes and to outages, and a loss of safety to further losses of safety."""
+    of_safety = (IN_NOTES, IN_HISTORY)
+    return (_distance(leading)[0] in of_safety) == (_distance(other)[0] in of_safety)
+
+
 def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
-    """Return the titles of all findings of a run, as a heading. It is empty without a violation."""
-    return capitalized("; ".join(dict.fromkeys(finding.title for finding in fingerprints("", violations))))
+    """Return the heading of a run: the titles of a server's findings, or else that of the leading one."""
+    found = fingerprints("", violations)
+    titled = found if any(map(_is_signed, violations)) else found[:1]
+    return capitalized("; ".join(dict.fromkeys(finding.title for finding in titled)))
 
 
 def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:

@@ -44,15 +44,19 @@ class Grouping:
         """The finding of each of those failures."""
         self._successors: dict[str, Counter[str]] = defaultdict(Counter)
         for path, failures in self.failures.items():
-            findings = [self.marks.finding_of(failure) for failure in failures]
-            for failure, finding in zip(failures, findings, strict=True):
+            findings = self.marks.findings_of(failures)
+            for place, (failure, finding) in enumerate(zip(failures, findings, strict=True)):
+                if place and finding == findings[0]:
+                    continue  # a consequence, which has not got another ID for good
                 for name in {finding, failure.finding, *broader_ids(failure.finding)[:-1]}:
                     self._successors[name][finding] += 1
             self.of_runs[path] = findings
         self.of_runs = {path: list(map(self._merged, findings)) for path, findings in self.of_runs.items()}
         for name, remark in self.marks.remarks.items():
             for path in self.of_runs.keys() & remark.runs:
-                self.of_runs[path][0] = remark.same_as or name
+                leading = self.of_runs[path][0]
+                moved = remark.same_as or name
+                self.of_runs[path] = [moved if found == leading else found for found in self.of_runs[path]]
 
     def of_id(self, name: str) -> str:
         """Return today's finding for an ID in a journal."""

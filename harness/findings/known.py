@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import datetime as dt
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from .fingerprint import UNDER, broader_ids
+from .fingerprint import UNDER, all_fingerprints, broader_ids
 from .marks import Remark, read_remarks
+from .nights import last_gone_of_each, read_nights
 from .scope import Failure, Scope, groups_of
 
 if TYPE_CHECKING:
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from .fingerprint import Fingerprint
+    from .nights import Night
 
 
 @dataclass(frozen=True)
@@ -28,11 +30,14 @@ class Marks:
     today: dt.date = dt.date.min
     stored: Collection[str] = ()
     """The IDs of the stored failures, of which some may have been shrunk."""
+    gone: Mapping[str, Night] = field(default_factory=dict)
+    """The last night on which each finding was gone."""
 
     @staticmethod
     def of_store(store: Path) -> Marks:
         """Return today's marks. Raises UsageError if they can't be understood."""
-        return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date())
+        gone = last_gone_of_each(read_nights(store))
+        return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date(), gone=gone)
 
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
         """Return the marks on a finding, or else those on an earlier or a shorter ID of it."""
@@ -42,7 +47,11 @@ class Marks:
     def is_known(self, finding: str, former_ids: Sequence[str] = ()) -> bool:
         """Return whether an ID that `finding_of` has given is known today."""
         mark = self.mark_of(finding, former_ids)
-        mark = self.mark_of(mark.same_as) if mark.same_as else mark
+        if mark.same_as:
+            finding = mark.same_as
+            mark = self.mark_of(finding)
+        if has_lapsed(mark, self.gone.get(finding)):
+            return False
         return not mark.fixed_by and mark.known_until is not None and self.today <= mark.known_until
 
     def scope_of(self, finding: str) -> Scope | None:
@@ -51,7 +60,7 @@ class Marks:
         for name in (finding, *broader_ids(finding)):
             remark = self.remarks.get(name, Remark())
             if remark.needs is not None:
-                return Scope(remark.symptoms, remark.needs)
+                return Scope(remark.symptoms, remark.needs, remark.consequences)
             if remark.says_more_than_scope:
                 break
         return None
@@ -63,10 +72,29 @@ class Marks:
             finding += difference
         return finding
 
+    def findings_of(self, failures: Sequence[Failure]) -> list[str]:
+        """Return the finding of each violation of a run. A consequence has that of the first."""
+        findings = [self.finding_of(failure) for failure in failures]
+        scope = (self.scope_of(findings[0]) if findings else None) or Scope()
+        return [
+            findings[0] if scope.explains(failure) else finding
+            for failure, finding in zip(failures, findings, strict=True)
+        ]
+
+    def findings_in(
+        self, system: str, violations: Sequence[Mapping[str, Any]], faults: Collection[str]
+    ) -> list[Fingerprint]:
+        """Return the findings of a run with these violations and faults. To excuse it, each must be known."""
+        found = all_fingerprints(system, violations)
+        names = self.findings_of([fingerprint.failure(faults) for fingerprint in found])
+        distinct: dict[str, Fingerprint] = {}
+        for fingerprint, name in zip(found, names, strict=True):
+            distinct.setdefault(name, _renamed(fingerprint, name))
+        return list(distinct.values())
+
     def applied_to(self, fingerprint: Fingerprint, faults: Iterable[str]) -> Fingerprint:
         """Return a fingerprint with the ID of its finding. `faults` are those of its run."""
-        finding = self.finding_of(fingerprint.failure(faults))
-        return fingerprint if finding == fingerprint.id else replace(fingerprint, id=finding, former_ids=())
+        return _renamed(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
         """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one."""
@@ -82,6 +110,18 @@ class Marks:
 
 
 NO_MARKS = Marks()
+
+
+def has_lapsed(mark: Remark, gone: Night | None) -> bool:
+    """Return whether a finding was `gone` after it was marked. If it shows again, it has returned."""
+    if gone is None or mark.known_at is None:
+        return gone is not None
+    marked_at = mark.known_at.replace(tzinfo=mark.known_at.tzinfo or dt.UTC)
+    return marked_at < dt.datetime.fromisoformat(gone.started)
+
+
+def _renamed(fingerprint: Fingerprint, finding: str) -> Fingerprint:
+    return fingerprint if finding == fingerprint.id else replace(fingerprint, id=finding, former_ids=())
 
 
 def _shrunk_to(finding: str) -> list[str]:

@@ -6,8 +6,10 @@
 
     [raft-lc-3f9a2c]
     known-until = 2027-01-31        # expected until then, that day included
+    known-at = 2026-12-20T08:00:00Z # if the finding is gone after that, the mark holds no longer
     why = "ticket 12"
     needs = [["kill"], ["partition", "pause"]]   # only in runs with a kill, and a partition or a pause
+    consequences = ["raft-lin-6c137d"]           # further violations that it excuses in those runs
 
     [raft-es-1e1e68]
     fixed-by = "4fe1c22"            # a run that shows it since brings it back
@@ -53,6 +55,7 @@ class Remark(
     """The marks on one finding."""
 
     known_until: dt.date | None = None
+    known_at: dt.datetime | None = None
     why: str = ""
     fixed_by: str = ""
     fixed_at: dt.datetime | None = None
@@ -63,11 +66,12 @@ class Remark(
     symptoms: tuple[str, ...] = ()
     needs: tuple[tuple[str, ...], ...] | None = None
     """With `symptoms`, the scope of its mark (`scope.py`). None if that has yet to be found out."""
+    consequences: tuple[str, ...] | None = None
 
     @property
     def says_more_than_scope(self) -> bool:
         """A scope alone only narrows a mark that stands elsewhere, such as in a campaign file."""
-        return replace(self, symptoms=(), needs=None) != Remark()
+        return replace(self, symptoms=(), needs=None, consequences=None) != Remark()
 
 
 def repository_file() -> Path:
@@ -95,6 +99,7 @@ def read_remarks(store: Path) -> dict[str, Remark]:
             runs=own.runs,
             symptoms=scope.symptoms,
             needs=scope.needs,
+            consequences=own.consequences if shared.consequences is None else shared.consequences,
         )
     return _by_current_id(remarks)
 
@@ -138,6 +143,8 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
         first = combined.get(finding, remark)
         same_as = current_id(first.same_as)
         runs = tuple(dict.fromkeys((*first.runs, *remark.runs)))
+        if first is not remark and first.known_until and remark.known_until:
+            first = _excusing_both(first, remark)
         combined[finding] = replace(first, same_as="" if same_as == finding else same_as, runs=runs)
     # Merges of old IDs may now form a chain or a cycle. Point each at the end of its chain.
     for finding, remark in combined.items():
@@ -147,6 +154,18 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
         end = min(chain[chain.index(target) :]) if target else chain[-1]
         combined[finding] = replace(remark, same_as="" if end == finding else end)
     return combined
+
+
+def _excusing_both(one: Remark, other: Remark) -> Remark:
+    """Return a mark that excuses all that two known marks did, unless one has expired."""
+    one, other = sorted((one, other), key=lambda mark: mark.known_until or dt.date.min, reverse=True)
+    if other.known_until and other.known_until < dt.datetime.now(dt.UTC).date():
+        return one
+    if one.needs is None or other.needs is None:
+        return replace(one, symptoms=(), needs=None)
+    either = {tuple(sorted({*mine, *theirs})) for mine in one.needs for theirs in other.needs}
+    symptoms = tuple(sorted({*one.symptoms, *other.symptoms})) if one.symptoms and other.symptoms else ()
+    return replace(one, symptoms=symptoms, needs=tuple(sorted(either)))
 
 
 def change_remark(store: Path, finding: str, **said: Any) -> None:
@@ -174,7 +193,7 @@ def change_remark_in(path: Path, finding: str, **said: Any) -> None:
         for name, value in said.items():
             key = name.replace("_", "-")
             entry.pop(key, None)
-            if value or (name == "needs" and value is not None):  # to need no fault is worth saying
+            if value or (name in ("needs", "consequences") and value is not None):  # none is worth saying
                 entry[key] = to_builtins(value, builtin_types=(dt.date, dt.datetime))
         if not entry:
             del document[finding]

@@ -98,6 +98,11 @@ def last_gone(nights: Sequence[Night]) -> Night | None:
     return next((night for night in reversed(nights) if night.change == "gone"), None)
 
 
+def last_gone_of_each(nights: Sequence[Night]) -> dict[str, Night]:
+    """Return the last night on which each finding was gone, of those that ever were."""
+    return {night.finding: night for night in nights if night.change == "gone"}
+
+
 def last_onset(nights: Sequence[Night]) -> Night | None:
     """Return the last night on which a finding was new or returned, if there is one."""
     return next((night for night in reversed(nights) if night.change in ("new", "returned")), None)

@@ -9,6 +9,9 @@ after a kill would excuse every other lost write. A failure outside the scope is
 
 One fault can often take the place of another. A power cut also kills, and a lossy link also keeps messages
 from a node. So a bug needs a *group* of faults, which is named after its plainest member.
+
+A mark excuses a violation, never a run. It also excuses the *consequences* that the finding's runs had when
+the mark was made, such as the stale read after a second leader, but only in runs that have the finding too.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 WITH, WITHOUT = "-with-", "-without-"
+WRONG_ORDER, UNWRITTEN_VALUE = "wrong-order", "unwritten-value"
 _POWER_CUTS = ("power-cut", "blackout", "strict-power-cut", "lost-sync")
 _RESTARTS = ("kill", "stop", "upgrade", "bit-rot", "disk-error", "full-disk", "truncated-file", "wiped-disk")
 GROUPS = {
@@ -55,6 +59,13 @@ class Failure(NamedTuple):
     symptom: str
     faults: tuple[str, ...]
     """The faults that can have caused it."""
+    may_follow: bool = False
+    """Whether the leading violation of its run may have caused it."""
+
+    @property
+    def as_consequence(self) -> str:
+        """Its name among the consequences of another finding."""
+        return self.finding + (WITH + UNWRITTEN_VALUE) * (self.symptom == UNWRITTEN_VALUE)
 
 
 class Scope(NamedTuple):
@@ -62,6 +73,12 @@ class Scope(NamedTuple):
 
     symptoms: tuple[str, ...] = ()
     needs: tuple[Need, ...] = ()
+    consequences: tuple[str, ...] | None = None
+    """None if they have yet to be found out."""
+
+    def explains(self, other: Failure) -> bool:
+        """Return whether a further violation of a run within the scope belongs to the same finding."""
+        return other.may_follow if self.consequences is None else other.as_consequence in self.consequences
 
     def difference(self, failure: Failure) -> str:
         """Return what is added to the ID of a failure outside the scope, or "" for one within it."""
@@ -74,7 +91,8 @@ class Scope(NamedTuple):
     @property
     def sentence(self) -> str:
         """Say which runs a mark with this scope excuses."""
+        also = f" In those runs it also excuses {listed(self.consequences)}." if self.consequences else ""
         if not self.needs:
-            return "No fault was shown to be needed, so the mark excuses every run with this symptom."
+            return f"No fault was shown to be needed, so the mark excuses this symptom in every run.{also}"
         needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
-        return f"The mark excuses only runs that have this symptom, and {needs}."
+        return f"The mark excuses this symptom only in runs with {needs}.{also}"

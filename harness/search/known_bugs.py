@@ -4,8 +4,12 @@ A group of faults is needed if each of those runs had it, and none fails without
 the second part. Leaving a fault out also changes the timing, so each run is tried under several seeds. If no
 single group is needed, the bug needs one of several, as a stale read needs a partition or a pause.
 
-No new cases are drawn, and no run is used that today's code doesn't repeat exactly. Either could show a
-second bug, which the mark would then hide. One that shows in a trial is still taken for the first.
+A night has few runs, so it may be chance that all had one fault. New cases are therefore drawn with nothing
+but kills, pauses or partitions, to see whether another fault does as well. They have the workloads and
+settings of the finding's runs.
+
+No run is used that today's code doesn't repeat exactly, since that code may have a second bug, which the mark
+would then hide. One that shows in a trial is still taken for the first.
 
 Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
 of those that its runs have in common will do.
@@ -13,9 +17,11 @@ of those that its runs have in common will do.
 
 from __future__ import annotations
 
+import re
 import time
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import cached_property
 from itertools import combinations, islice
 from typing import TYPE_CHECKING
 
@@ -23,6 +29,7 @@ from msgspec import structs
 
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..findings.catalog import SMALLEST, findings
+from ..findings.fingerprint import all_fingerprints, broader_ids
 from ..findings.grouping import Grouping
 from ..findings.known import Marks
 from ..findings.marks import Remark, change_remark
@@ -33,8 +40,11 @@ from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
 from ..simulation.simulate import simulate
 from ..spec.resolve import resolve
+from ..store.directory import RunDirectory
 from ..store.index import Index
 from ..store.recognise import REPLAY
+from .generate.cases import draw, surveyed
+from .generate.space import Limits, Vocabulary, open_space
 
 if TYPE_CHECKING:
     import datetime as dt
@@ -45,6 +55,10 @@ if TYPE_CHECKING:
 
 MAX_CASES, TRIALS = 8, 24
 """A need is put to so many trials, which vary so many of the finding's runs."""
+SUBSTITUTES = ("kill", "pause", "partition")
+"""Each is tried by itself in `TRIALS` new cases."""
+LAST_TO_EXCUSE_RUNS = (0, 10, 0)
+"""Up to this release, a mark excused all violations of a run that had no signatures."""
 
 
 def marks_for_search(
@@ -67,8 +81,10 @@ def marks_for_search(
         grouping = Grouping(index, marks.today, before)
     for finding in found:
         for name in (finding.id, *finding.also):
-            is_due = marks.is_known(name, finding.former_ids) and marks.scope_of(name) is None
-            if is_due and (scope := scope_of(name, grouping, store)):
+            before_now = marks.scope_of(name)
+            is_complete = before_now is not None and before_now.consequences is not None
+            is_due = marks.is_known(name, finding.former_ids) and not is_complete
+            if is_due and (scope := completed_scope(name, grouping, store)):
                 change_remark(store, name, **scope._asdict())
     return _with_known(Marks.of_store(store), also_known or {})
 
@@ -82,26 +98,61 @@ def _with_known(marks: Marks, known: Mapping[str, dt.date]) -> Marks:
     return replace(marks, remarks={**marks.remarks, **added})
 
 
+def completed_scope(finding: str, grouping: Grouping, store: Path) -> Scope | None:
+    """Return the scope of a finding's mark, with what it lacks taken from the finding's stored runs."""
+    scope = grouping.marks.scope_of(finding)
+    if scope is None:
+        return scope_of(finding, grouping, store)
+    if scope.consequences is not None or not (paths := _failures_of(finding, grouping)):
+        return scope
+    excused_whole = [path for path in paths if _was_excused_whole(store / path)]
+    return scope._replace(consequences=_consequences(finding, grouping, paths, excused_whole))
+
+
+def _was_excused_whole(run: Path) -> bool:
+    release = RunDirectory(run).read("run.json").get("splitbrain", "")
+    return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_EXCUSE_RUNS
+
+
+def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
+    """Return the violation by which each stored run shows a finding."""
+    failures: dict[str, Failure] = {}
+    for path, of_run in grouping.failures.items():
+        if grouping.of_id(finding) in grouping.of_runs[path]:
+            for failure, name in zip(of_run, grouping.marks.findings_of(of_run), strict=True):
+                if name == finding:
+                    failures.setdefault(path, failure)
+    return failures
+
+
+def _consequences(
+    finding: str, grouping: Grouping, paths: Iterable[str], excused_whole: Collection[str] = ()
+) -> tuple[str, ...]:
+    """Return the violations that followed a finding in some runs. A server's violations follow from none."""
+    names = set()
+    for path in paths:
+        leading, *others = grouping.failures[path]
+        if grouping.marks.finding_of(leading) == finding:
+            takes_all = path in excused_whole and not broader_ids(leading.finding)
+            names |= {other.as_consequence for other in others if other.may_follow or takes_all}
+    return tuple(sorted(names))
+
+
 def scope_of(finding: str, grouping: Grouping, store: Path) -> Scope | None:
     """Return the scope that covers the stored runs of a finding, or None if it has none."""
-    failures = {
-        path: failure
-        for path, of_run in grouping.failures.items()
-        for failure in of_run
-        if grouping.marks.finding_of(failure) == finding and grouping.of_id(finding) in grouping.of_runs[path]
-    }
-    if not failures:
+    if not (failures := _failures_of(finding, grouping)):
         return None
+    consequences = _consequences(finding, grouping, failures)
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
     failed_under = [groups_of(failure.faults) for failure in failures.values()]
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
     replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
     if cases := list(islice(_repeating(replays), MAX_CASES)):
-        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs())
+        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs(), consequences)
     if not all(failed_under):
-        return Scope(symptoms)
+        return Scope(symptoms, (), consequences)
     suspects = frozenset.intersection(*failed_under) or frozenset.union(*failed_under)
-    return Scope(symptoms, (tuple(sorted(suspects)),))
+    return Scope(symptoms, (tuple(sorted(suspects)),), consequences)
 
 
 def _repeating(replays: Iterable[Path]) -> Iterator[RunSpec]:
@@ -125,6 +176,8 @@ class _Trials:
 
     def needs(self) -> tuple[Need, ...]:
         """Return each group that is needed, or else the fewest groups of which one is."""
+        for fault in SUBSTITUTES:
+            self._try_alone(fault)
         groups = sorted(frozenset.union(*self._failed_under))
         needed = [(group,) for group in groups if self._is_needed((group,))]
         # A later trial may have failed without a group that seemed to be needed.
@@ -132,6 +185,25 @@ class _Trials:
             return tuple(need for need in needed if need != ("kill",) or ("power-cut",) not in needed)
         choices = (need for size in range(2, len(groups) + 1) for need in combinations(groups, size))
         return tuple(islice(filter(self._is_needed, choices), 1))
+
+    def _try_alone(self, fault: str) -> None:
+        """Take note if the finding shows in new cases that have no other fault."""
+        first = self._cases[0]
+        is_shown = any(groups <= {fault} for groups in self._failed_under)
+        if is_shown or fault not in resolve(first).system.tolerates:
+            return
+        with suppress(UsageError, UndecidedError, HarnessError):  # a single node can't be partitioned
+            for seed in range(TRIALS):
+                like = self._cases[seed % len(self._cases)]
+                space = open_space(like.system, like.bugs, Limits(workload=like.workload, faults=(fault,)))
+                case = draw(space.with_vocabulary(self._vocabulary).with_settings(like.settings), seed)
+                if self._fails(case):
+                    self._failed_under.add(groups_of(case.faults))
+                    return
+
+    @cached_property
+    def _vocabulary(self) -> Vocabulary:
+        return surveyed(self._cases[0].system, self._cases[0].bugs, Limits()).vocabulary
 
     def _was_always_met(self, need: Need) -> bool:
         return not any(groups.isdisjoint(need) for groups in self._failed_under)
@@ -149,5 +221,6 @@ class _Trials:
 
     def _fails(self, case: RunSpec) -> bool:
         resolved = resolve(case)
-        found = assess(resolved, simulate(case, resolved)).fingerprint(resolved.system.name)
-        return (found.id, found.symptom) in self._wanted
+        violations = [found.to_json() for found in assess(resolved, simulate(case, resolved)).violations]
+        shown = all_fingerprints(resolved.system.name, violations)
+        return any((found.id, found.symptom) in self._wanted for found in shown)

@@ -45,8 +45,8 @@ class SearchResult(Tally):
     """The run with the longest outage that was excused."""
 
     def is_known(self, run: RunResult) -> bool:
-        """Return whether a run showed a finding that is marked as known."""
-        return not self.known.isdisjoint(run.findings)
+        """Return whether a run failed only for findings that are marked as known."""
+        return bool(run.findings) and self.known.issuperset(run.findings)
 
     def add(self, run: RunResult) -> None:
         """Count a run."""

@@ -193,8 +193,9 @@ def summarise(
     if run.kinds and not {*run.kinds} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}:
         run = replace(run, verdict="unknown", repeated=False)
     if run.verdict == "invalid":
-        finding = marks.applied_to(assessment.fingerprint(resolved.system.name), case.faults)
-        run = replace(run, findings=(finding.id,))
+        violations = [violation.to_json() for violation in assessment.violations]
+        findings = marks.findings_in(resolved.system.name, violations, case.faults)
+        run = replace(run, findings=tuple(finding.id for finding in findings))
     elif run.verdict == "valid" and assessment.recorded is not None:
         run = replace(run, excused_outage=excused_in_search(resolved.system, assessment.recorded))
     states = states_of(outcome) if has_telling_states(outcome) else ()

@@ -68,7 +68,7 @@ CREATE INDEX by_system ON runs (system, started);
 CREATE INDEX by_seed ON runs (seed);
 CREATE INDEX replays ON runs (system, bugs) WHERE is_replay;
 CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
--- A finding is the ID of a fingerprint, as of release 0.9.0. A change of this text makes indexes anew.
+-- A finding is the ID of a fingerprint, as of release 0.11.0. A change of this text makes indexes anew.
 CREATE INDEX by_finding ON runs (finding) WHERE finding <> '';
 CREATE TABLE faults (
     run INTEGER, fault TEXT, moment TEXT, times INTEGER, PRIMARY KEY (run, fault, moment)

@@ -12,7 +12,7 @@ from msgspec.json import Decoder, encode
 
 from ..compat.runs import is_old_run
 from ..errors import UsageError
-from ..findings.fingerprint import NOTHING, fingerprints, title_of_run
+from ..findings.fingerprint import NOTHING, all_fingerprints, title_of_run
 from ..support.adversary_actions import FAULTS_OF_ACTION
 
 if TYPE_CHECKING:
@@ -159,7 +159,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     figures = {name: verdict.measurements.get(name) for name in MEASURED}
     measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
     violations = to_builtins(verdict.violations)
-    found, *others = fingerprints(directory.path.parent.name, violations) or [NOTHING]
+    found, *others = all_fingerprints(directory.path.parent.name, violations) or [NOTHING]
     planned = {  # as `RunSpec.faults`
         *lasting,
         *(entry.fault for entry in spec.plan.faults),

@@ -115,16 +115,22 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
     assert next(red.iter("error")).text == "died"
 
 
-def test_a_pass_names_what_it_took_for_the_consequence_of_a_known_finding(conclude):
+def test_a_known_wrong_answer_excuses_no_outage_of_the_same_run(conclude):
     summary = conclude(BOTH, VALID, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
-    assert (
-        summary["exit_code"],
-        ("The runs that failed with a known finding also had violations of the kind LIVE")
-        in summary["reason"],
-    ) == (
-        0,
-        True,
-    )
+    assert [(found["kind"], found["wanting"]) for found in summary["findings"]] == [
+        ("LIVE", True),
+        ("LIN", False),
+    ]
+    assert (summary["exit_code"], summary["excused"]) == (1, 0)
+
+
+@pytest.mark.parametrize(("consequences", "code"), [([STALE_ID], 0), ([], 1), (None, 0)])
+def test_a_mark_excuses_only_the_consequences_that_it_was_made_for(conclude, consequences, code):
+    def mark(store):
+        change_remark(store, LOST_ID, known_until=NOW.date(), needs=(), consequences=consequences)
+
+    summary = conclude((*LOST, *STALE), VALID, before=mark)
+    assert (summary["exit_code"], len(summary["findings"])) == (code, 1 + code)
 
 
 @pytest.mark.parametrize(("excused", "valid", "code"), [(1, 0, 2), (10, 1, 2), (9, 1, 0)])
@@ -343,6 +349,19 @@ def test_a_known_finding_whose_replay_fails_does_not_fail_the_night(conclude, wh
     summary = conclude(VALID, plan=plan, before=earlier("new", tonight="still failing"))
     assert summary["exit_code"] == 0
     assert summary["findings"][0]["told"].startswith("still failing, known until")
+
+
+@pytest.mark.parametrize("nights", [["new", "gone"], ["new", "gone", "returned"]])
+@pytest.mark.parametrize(("marked_on", "code"), [(None, 1), (15, 1), (18, 0)])
+def test_a_finding_that_has_returned_is_excused_only_by_a_newer_mark(conclude, nights, marked_on, code):
+    def before(store):
+        earlier(*nights)(store)
+        known_at = marked_on and NOW.replace(day=marked_on)
+        change_remark(store, LOST_ID, known_until=NOW.date(), known_at=known_at)
+
+    plan = KNOWN.format(what=f'finding = "{LOST_ID}"', until="2026-11-21")
+    summary = conclude(LOST, VALID, plan=plan, before=before)
+    assert (summary["exit_code"], summary["findings"][0]["state"]) == (code, "returned" if code else "known")
 
 
 def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):

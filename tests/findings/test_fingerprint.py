@@ -2,6 +2,7 @@ from copy import deepcopy
 
 from splitbrain.compat.findings import current_id
 from splitbrain.findings.fingerprint import fingerprint, fingerprints
+from splitbrain.support.finding_ids import symptom_digest
 
 STALE_READ = {
     "kind": "LIN",
@@ -111,3 +112,24 @@ def test_a_stale_read_is_one_finding_whether_it_found_something_and_both_old_ids
     symptom = fingerprint("trio", [STALE_READ]).id
     assert found.id == current_id(f"{symptom}-1df2") == current_id(f"{symptom}-ef40")
     assert current_id(f"{symptom}-1df2-under-kill") == f"{found.id}-under-kill"
+
+
+def test_the_anomalies_of_lin_are_one_finding_to_which_their_old_ids_lead():
+    anomalies = [{"kind": "LIN", "evidence": {"anomaly": name}} for name in ("G0", "lost-update")]
+    (finding,) = {fingerprint("my_db", [violation]).id for violation in (*anomalies, STALE_READ)}
+    old = f"my-db-lin-{symptom_digest('my_db', 'LIN', 'lost-update')}"
+    assert (current_id(old), current_id(f"{old}-without-kill")) == (finding, f"{finding}-without-kill")
+
+
+def test_outages_of_reads_of_writes_and_of_all_operations_are_one_finding():
+    (finding,) = {fingerprint("db", [{"kind": kind}]).id for kind in ("LIVE", "UNREADABLE", "UNWRITABLE")}
+    assert current_id(f"db-unreadable-{symptom_digest('db', 'UNREADABLE', '')}") == finding
+
+
+def test_a_wrong_answer_follows_from_no_crash_and_an_outage_from_no_wrong_answer():
+    def kinds(*violations):
+        return [finding.kind for finding in fingerprints("db", violations)]
+
+    outage = {"kind": "LIVE"}
+    assert kinds(STALE_READ, outage, crash(1, ["serve"])) == ["CRASH", "LIN"]
+    assert kinds(STALE_READ, outage, TWO_LEADERS) == ["ES", "LIVE"]

@@ -15,6 +15,7 @@ from splitbrain.findings.scope import Failure
 from splitbrain.main import main
 from splitbrain.search.task import worst_of
 from splitbrain.store.run_journals import RunResult
+from splitbrain.support.finding_ids import symptom_digest
 from tests.store.test_findings import TODAY, Store
 
 SIMULATED, REAL = "db-lin-3f9a2c", "db-lin-3f9a2c-81be"
@@ -139,6 +140,15 @@ def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, se
         drawn = draw_bugs(nights, QUICK_SYSTEMS, Random(seed))
         system, bugs = next((system, bugs) for system, bugs, relation in drawn if relation == "different")
         assert nights.after_marks(system, bugs, seed=0) == 1, (system, bugs)
+
+
+def test_the_marks_on_two_ids_that_are_one_today_excuse_what_either_did(tmp_path):
+    for anomaly, fault in {"G0": "kill", "lost-update": "partition"}.items():
+        old_id = f"db-lin-{symptom_digest('db', 'LIN', anomaly)}"
+        with (tmp_path / "findings.toml").open("a") as file:
+            file.write(f'[{old_id}]\nknown-until = 2999-01-01\nneeds = [["{fault}"]]\n')
+    (mark,) = read_remarks(tmp_path).values()
+    assert mark.needs == (("kill", "partition"),)
 
 
 def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():

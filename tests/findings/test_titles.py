@@ -127,7 +127,7 @@ def test_the_title_of_a_broken_protocol_says_what_clients_saw_in_any_of_its_runs
 
 
 @pytest.mark.parametrize(
-    ("anomaly", "shape"), [("duplicate-elements", "repeated"), ("G-single-realtime", ""), ("G1a", "G1a")]
+    ("anomaly", "shape"), [("duplicate-elements", "repeated"), ("G-single-realtime", ""), ("G1a", "")]
 )
 def test_transactions_and_single_operations_share_the_finding_of_a_symptom(anomaly, shape):
     found = fingerprint("db", [{"kind": "LIN", "evidence": {"anomaly": anomaly}}])

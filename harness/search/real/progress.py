@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from ...conclusion.tally import Tally, Undecided
-from ...findings.fingerprint import fingerprints
 from ...support.internal_errors import OptionalSteps
 from ...verdict import Alarm, remarks_of
 from .coverage import leader_changes
@@ -55,8 +54,7 @@ class CaseRun:
 
     def with_verdict(self, verdict: Mapping[str, Any], ended: float, marks: Marks) -> CaseRun:
         """Return the run once it has `ended`, with what `splitbrain run --json` printed."""
-        found = fingerprints(self.result.system, verdict.get("violations") or ())
-        findings = [marks.applied_to(fingerprint, self.result.faults) for fingerprint in found]
+        findings = marks.findings_in(self.result.system, verdict.get("violations") or (), self.result.faults)
         context = verdict.get("context") or {}
         coverage = verdict.get("coverage", {})
         occurrences = context.get("faults", ())
