@@ -58,6 +58,8 @@ FILES = {
         ("info", "dequeue", None, None),
         ("ok", "dequeue", None, 2),
     ),
+    # Nothing says whether the register began at 0, so the verdict offers both answers.
+    "histories/zero.jsonl": _history(("ok", "read", None, 0), ("ok", "write", 1, 1)),
     "histories/bounds.jsonl": _history(
         *(("info", "add", amount, amount) for amount in range(1, 61)),
         ("ok", "read", None, 1000),
@@ -144,6 +146,7 @@ USING = (
     *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1019))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
+    "check histories/zero.jsonl --json",
     f"check {CRASHED} --model register --method zones --vacuity --json",
     f"check {CRASHED} --model register --sensitivity --json",
     f"check {CRASHED} --reading reading.toml --json",
@@ -270,6 +273,7 @@ def answer(done):
 def fields(document, prefix="", depth=2):
     """Yield the names of the fields on the first two levels; deeper ones depend on the data."""
     for each in document if isinstance(document, list) else [document]:
-        for name, value in each.items() if isinstance(each, dict) and depth else ():
-            yield prefix + name
-            yield from fields(value, f"{prefix}{name}.", depth - 1)
+        if isinstance(each, dict) and depth:
+            for name, value in each.items():
+                yield prefix + name
+                yield from fields(value, f"{prefix}{name}.", depth - 1)
