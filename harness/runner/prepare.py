@@ -56,6 +56,7 @@ from ..store.directory import RunDirectory, is_run
 from ..support.server_settings import SKIP_IDLE, UPGRADE_TO
 from ..workloads.mix import SPARSE_RATE
 from .deployment import load_defaults, may_mount, source_of_launches, with_project, with_roles
+from .memory import check_memory
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -164,6 +165,7 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         spec = replace(spec, mix=replace(spec.mix, every_kind=True))
     asked = () if options.plan else options.faults or system.defaults.get("faults", ())
     prepared = prepare_again(replace(spec, plan=plan), options.require)
+    check_memory(prepared.spec)
     if plan.duration > SECONDS_WITH_EVERY_NOTE and all(
         is_ours(type(promise)) for promise in prepared.resolved.promises
     ):

@@ -1,0 +1,47 @@
+"""Refuses a run whose operations won't fit in this machine's memory, before hours are spent on it."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..backends.capabilities import is_simulated
+from ..errors import UsageError
+
+if TYPE_CHECKING:
+    from ..spec.run_spec import RunSpec
+
+BYTES_TO_JUDGE = 600
+"""What judging needs for each operation (`benchmarks/judging_memory.py`)."""
+BYTES_TO_SIMULATE = 2_000
+"""The same for a simulated run, which also holds its nodes and their notes until it ends."""
+SURELY_REACHED_RATE = 1_000
+"""A higher `--rate` often only means "as fast as possible", so no more operations a second are counted."""
+CGROUP_LIMITS = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
+"""Where a container has its limit, in versions 2 and 1 of control groups."""
+GIGABYTE = 1 << 30
+
+
+def check_memory(spec: RunSpec) -> None:
+    """Raise `UsageError` if a run needs more memory than this machine has in all."""
+    rate = min(spec.rate, SURELY_REACHED_RATE)
+    bytes_a_second = rate * (BYTES_TO_SIMULATE if is_simulated(spec.on) else BYTES_TO_JUDGE)
+    needed = spec.plan.duration * bytes_a_second
+    memory = machine_memory()
+    if needed > memory:
+        raise UsageError(
+            f"A run of {spec.plan.duration:,.0f} s at this rate needs at least {needed / GIGABYTE:,.1f} GB "
+            f"of memory, but this machine has {memory / GIGABYTE:,.1f} GB; lower --rate, or keep --time-limit "
+            f"well below {memory / bytes_a_second:,.0f} s."
+        )
+
+
+def machine_memory() -> int:
+    """Return the bytes of physical memory, or the container's limit if that is lower."""
+    limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
+    for file in CGROUP_LIMITS:
+        with contextlib.suppress(OSError, ValueError):  # no such file, or "max"
+            limits.append(int(file.read_text()))
+    return min(limits)
