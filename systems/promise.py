@@ -18,6 +18,9 @@ only known within a margin, so use `run.before(a, b)`, which is true only if the
 note proves nothing across a crash, which may lose the last notes. Nodes therefore repeat notes for the state
 that they recover, marked with `again`.
 
+The notes of a long run don't fit in memory, so each loop reads them from their files. `run.noted` and
+`run.known` read only the kind that you ask for. Keep what you will need later, and not every note.
+
 This module is in `systems`, and imports nothing outside it, because a system includes its own properties.
 """
 
@@ -25,12 +28,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from bisect import bisect_left
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping
 
     from .contract import Json, Member
 
@@ -53,6 +57,27 @@ class NodeNote(NamedTuple):
     fields: Mapping[str, Any]
     again: bool = False
     margin: int = 0
+
+
+class IndexedNotes(Sequence[NodeNote]):
+    """One node's notes, among which those of a kind can be found without reading the others."""
+
+    @abstractmethod
+    def of_kind(self, *kinds: str) -> Iterator[NodeNote]:
+        """Yield the notes of these kinds, in order."""
+
+
+def of_kind(notes: Iterable[NodeNote], *kinds: str) -> Iterator[NodeNote]:
+    """Yield one node's notes of these kinds, in order."""
+    if isinstance(notes, IndexedNotes):
+        return notes.of_kind(*kinds)
+    return (note for note in notes if note.kind in kinds)
+
+
+def all_of_kind(notes: Mapping[str, Sequence[NodeNote]], *kinds: str) -> Iterator[NodeNote]:
+    """Yield the notes of these kinds, node by node."""
+    for of_node in notes.values():
+        yield from of_kind(of_node, *kinds)
 
 
 class ClientOperation(Protocol):
@@ -146,12 +171,10 @@ class Run:
 
     def known(self, kind: str, **where: Json) -> Iterator[NodeNote]:
         """Like `noted`, but include notes repeated on restart, since a crash may have lost the original."""
-        for notes in self.notes.values():
-            for note in notes:
-                if note.kind == kind:
-                    fields = note.fields
-                    if all(name in fields and fields[name] == value for name, value in where.items()):
-                        yield note
+        for note in all_of_kind(self.notes, kind):
+            fields = note.fields
+            if not where or all(name in fields and fields[name] == value for name, value in where.items()):
+                yield note
 
     def before(self, one: NodeNote, other: NodeNote) -> bool:
         """Return whether one note was certainly made before another."""

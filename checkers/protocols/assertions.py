@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.promise import Broken, Promise, all_of_kind
 
 from ..values import show
 from .reading import check_no_bad_event
@@ -41,10 +41,9 @@ class Assertions(Promise):
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first failure of each assertion."""
         firsts: dict[str, NodeNote] = {}
-        for note in sorted(run.noted(ASSERTION, hit=True), key=lambda note: note.time):
-            kind = note.fields["type"]
-            if kind == "unreachable" or (kind in ALWAYS and not note.fields["holds"]):
-                firsts.setdefault(note.fields["message"], note)
+        failures = filter(_is_failure, run.noted(ASSERTION, hit=True))
+        for note in sorted(failures, key=lambda note: note.time):
+            firsts.setdefault(note.fields["message"], note)
         for message, note in firsts.items():
             what = "was reached" if note.fields["type"] == "unreachable" else "failed"
             place = f" at {note.fields['place']}" if "place" in note.fields else ""
@@ -63,20 +62,24 @@ class Assertions(Promise):
         return "" if any(run.noted(ASSERTION, hit=True)) else "No node reached an assertion"
 
 
+def _is_failure(note: NodeNote) -> bool:
+    kind = note.fields["type"]
+    return bool(kind == "unreachable" or (kind in ALWAYS and not note.fields["holds"]))
+
+
 def has_assertions(notes: Mapping[str, Sequence[NodeNote]]) -> bool:
     """Return whether a node reached an assertion, or may have tried to say so."""
     return any(
         (note.kind == ASSERTION and note.fields.get("hit", False) is not False)
         or (note.kind == "bad-event" and "assert" in note.fields.get("hides", ()))
-        for own in notes.values()
-        for note in own
+        for note in all_of_kind(notes, ASSERTION, "bad-event")
     )
 
 
 def coverage_of(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, bool]:
     """Return the assertions that should be covered, by message, and whether this run did."""
     covered: dict[str, bool] = {}
-    for fields in (note.fields for own in notes.values() for note in own if note.kind == ASSERTION):
+    for fields in (note.fields for note in all_of_kind(notes, ASSERTION)):
         if fields.get("type") in TO_COVER:
             message = str(fields.get("message"))
             is_met = fields.get("hit") is True and (

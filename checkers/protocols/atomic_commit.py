@@ -20,13 +20,14 @@ state that it recovers.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.promise import Broken, Promise, all_of_kind
+
+from .subjects import Claims
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from splitbrain.systems.promise import NodeNote, Reads, Run
 
@@ -45,28 +46,49 @@ class AtomicCommitment(Promise):
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield contradictions, transaction by transaction in the order of their first decisions."""
-        decisions: dict[str, list[NodeNote]] = {}
-        for note in sorted(run.known("decided"), key=lambda note: note.time):
-            decisions.setdefault(note.fields["txn"], []).append(note)
-        votes: dict[tuple[str, str], list[NodeNote]] = {}
-        for note in run.known("voted"):
-            votes.setdefault((note.fields["txn"], note.node), []).append(note)
-        refused: dict[str, NodeNote] = {
-            txn: notes[0]
-            for (txn, _), notes in votes.items()
-            if not any(note.fields["yes"] for note in notes)
-        }
-        for txn, notes in decisions.items():
-            broken = _disagreement(txn, notes) or _against(txn, notes, refused) or _needless(txn, notes)
-            if broken is not None:
-                yield broken
+        return _contradictions(run, "voted")
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
         """Ignore the votes: the note of a later yes may not have arrived yet."""
-        decided = {
-            node: [each for each in notes if each.kind == "decided"] for node, notes in run.notes.items()
-        }
-        return self.check(replace(run, notes=decided))
+        return _contradictions(run)
+
+
+def _contradictions(run: Run, *kinds_of_votes: str) -> Iterator[Broken]:
+    suspects = Claims(_outcomes(all_of_kind(run.notes, "decided", *kinds_of_votes))).disputed()
+    decisions: dict[str, list[NodeNote]] = {}
+    for note in suspects.select(run.known("decided"), _transaction):
+        decisions.setdefault(note.fields["txn"], []).append(note)
+    votes: dict[tuple[str, str], list[NodeNote]] = {}
+    for note in suspects.select(all_of_kind(run.notes, *kinds_of_votes), _transaction):
+        votes.setdefault((note.fields["txn"], note.node), []).append(note)
+    refused: dict[str, NodeNote] = {
+        txn: notes[0] for (txn, _), notes in votes.items() if not any(note.fields["yes"] for note in notes)
+    }
+    for txn, notes in decisions.items():
+        broken = _disagreement(txn, notes) or _against(txn, notes, refused) or _needless(txn, notes)
+        if broken is not None:
+            yield broken
+
+
+def _outcomes(notes: Iterable[NodeNote]) -> Iterator[tuple[str, str]]:
+    """Yield each transaction with the outcomes that its decisions and votes call for."""
+    for note in notes:
+        txn = _transaction(note)
+        if note.kind == "decided":
+            yield txn, note.fields["outcome"]
+            if _had_all_votes(note):
+                yield txn, "commit"
+        elif not note.fields["yes"]:
+            yield txn, "abort"
+
+
+def _transaction(note: NodeNote) -> str:
+    return str(note.fields["txn"])
+
+
+def _had_all_votes(decision: NodeNote) -> bool:
+    asked = decision.fields.get("of")
+    return bool(asked) and decision.fields.get("yes") == asked
 
 
 def _disagreement(txn: str, notes: list[NodeNote]) -> Broken | None:
@@ -95,8 +117,7 @@ def _against(txn: str, notes: list[NodeNote], refused: dict[str, NodeNote]) -> B
 def _needless(txn: str, notes: list[NodeNote]) -> Broken | None:
     """AC4."""
     for note in notes:
-        fields = note.fields
-        if fields["outcome"] == "abort" and fields.get("of") and fields.get("yes") == fields["of"]:
+        if note.fields["outcome"] == "abort" and _had_all_votes(note):
             sentence = (
                 f"{note.node} decided to abort transaction {txn}, though all participants had voted yes."
             )

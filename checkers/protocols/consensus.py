@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, ClassVar
 from splitbrain.systems.promise import Broken, Promise
 
 from ..values import freeze, show
+from .subjects import Claims
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
@@ -49,10 +50,18 @@ class Consensus(Promise):
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first contradiction of each decision, in the order of their first notes."""
-        proposed = {(_decision(note), freeze(note.fields["value"])) for note in run.known("proposed")}
+        learnt = Claims(map(_claim, run.known("chosen")))
+        proposals = Claims(map(_claim, run.known("proposed")))
+        suspects = learnt.disputed()
+        if proposals:
+            suspects |= learnt.missing_from(proposals)
+        proposed = {
+            (_decision(note), freeze(note.fields["value"]))
+            for note in suspects.select(run.known("proposed"), _decision)
+        }
         first: dict[Hashable, NodeNote] = {}
         broken = set()
-        for note in sorted(run.known("chosen"), key=lambda note: note.time):
+        for note in suspects.select(run.known("chosen"), _decision):
             decision = _decision(note)
             value = note.fields["value"]
             earlier = first.setdefault(decision, note)
@@ -60,7 +69,7 @@ class Consensus(Promise):
                 continue
             if freeze(earlier.fields["value"]) != freeze(value):
                 yield _disagreement(earlier, note)
-            elif proposed and (decision, freeze(value)) not in proposed:
+            elif proposals and (decision, freeze(value)) not in proposed:
                 sentence = (
                     f"{note.node} learnt {show(value)}{_which_decision(note)}, which was never proposed."
                 )
@@ -72,7 +81,7 @@ class Consensus(Promise):
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
         """Skip validity: the note of a proposal may not have arrived yet."""
-        return (each for each in self.check(run) if each.kind != "VALIDITY")
+        return (broken for broken in self.check(run) if broken.kind != "VALIDITY")
 
     def unjudged(self, run: Run) -> str:
         if next(run.known("proposed"), None) is not None:
@@ -84,13 +93,14 @@ class Consensus(Promise):
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:
     """Yield the first ballot of each decision that was used for two values."""
+    issued = Claims((_ballot(note), note.fields["value"]) for note in run.known("issued"))
     first: dict[Hashable, NodeNote] = {}
     broken = set()
-    for note in sorted(run.known("issued"), key=lambda note: note.time):
+    for note in issued.disputed().select(run.known("issued"), _ballot):
         decision = _decision(note)
         ballot = note.fields["ballot"]
         value = note.fields["value"]
-        earlier = first.setdefault((decision, freeze(ballot)), note)
+        earlier = first.setdefault(_ballot(note), note)
         if decision not in broken and freeze(earlier.fields["value"]) != freeze(value):
             broken.add(decision)
             one = show(earlier.fields["value"])
@@ -115,6 +125,16 @@ def _disagreement(earlier: NodeNote, later: NodeNote) -> Broken:
 
 def _decision(note: NodeNote) -> Hashable:
     return freeze(note.fields.get("key")), freeze(note.fields.get("slot"))
+
+
+def _ballot(note: NodeNote) -> Hashable:
+    return _decision(note), freeze(note.fields["ballot"])
+
+
+def _claim(note: NodeNote) -> tuple[Hashable, object]:
+    """Return a note's decision and value. The claim names the decision too, since those may share a hash."""
+    decision = _decision(note)
+    return decision, (decision, note.fields["value"])
 
 
 def _which_decision(note: NodeNote) -> str:

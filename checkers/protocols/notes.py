@@ -3,19 +3,25 @@
 Each node of a run directory has `nodes/N/notes.jsonl`, with one JSON object `{"time", "kind", "fields"}` per
 line, across all restarts. A killed node may leave a last line without its newline, which is dropped. Any
 other invalid line is kept as a note of kind `unreadable`, so that no checker can overlook the gap.
+
+An hour of Raft has about ten million notes, so those of a long run stay in their files (`NoteFile`).
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import takewhile
+from array import array
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
+from operator import attrgetter
 from sys import intern
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
 import msgspec
 
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.promise import IndexedNotes, NodeNote
 
 from ..result import Violation
 
@@ -25,10 +31,15 @@ if TYPE_CHECKING:
 UNREADABLE = "unreadable"
 """Kind of a line that is not a note; its text is the field `text`."""
 
+MAX_BYTES_IN_MEMORY = 2 << 20
+"""Files of notes that together have no more than this are read into lists, which are faster to go through."""
+BLOCK_BYTES = 1 << 16
+"""How much of a file is read at a time. A block then has at most 65,536 lines, whose places fit two bytes."""
+
 
 def load_notes(
     run_directory: Path, origin: int = 0, origins: Mapping[str, int] | None = None
-) -> dict[str, list[NodeNote]]:
+) -> dict[str, Sequence[NodeNote]]:
     """Return the notes of each node, in order. A node without notes has an empty list.
 
     `origin` is the nodes' steady time at the start of the run, in nanoseconds. `origins` overrides it for
@@ -41,11 +52,14 @@ def load_notes(
     if not nodes.is_dir():
         return {}
     origins = origins or {}
-    folders = [folder for folder in sorted(nodes.iterdir()) if folder.is_dir()]
-    reader = _Reader()
-    return {
-        node.name: reader.read(node.name, _file(node), origins.get(node.name, origin)) for node in folders
-    }
+    files = {folder.name: _file(folder) for folder in sorted(nodes.iterdir()) if folder.is_dir()}
+    sizes = {node: file.stat().st_size for node, file in files.items() if file.exists()}
+    is_long = sum(sizes.values()) > MAX_BYTES_IN_MEMORY
+    notes: dict[str, Sequence[NodeNote]] = {}
+    for node, file in files.items():
+        read = NoteFile if is_long and sizes.get(node) else read_notes
+        notes[node] = read(node, file, origins.get(node, origin))
+    return notes
 
 
 def _file(node: Path) -> Path:
@@ -60,53 +74,137 @@ def read_notes(node: str, path: Path, origin: int = 0) -> list[NodeNote]:
     Raises:
         OSError: the file exists and can't be read.
     """
-    return _Reader().read(node, path, origin)
+    try:
+        lines = chain.from_iterable(_blocks_of_lines(path))
+        return [_note(node, number, line, origin) for number, line in enumerate(lines)]
+    except FileNotFoundError:
+        return []
+
+
+def count_kinds(notes: Mapping[str, Sequence[NodeNote]]) -> Counter[str]:
+    """Return how many notes of each kind all nodes have made."""
+    counts: Counter[str] = Counter()
+    for of_node in notes.values():
+        counts.update(of_node.counts if isinstance(of_node, NoteFile) else (note.kind for note in of_node))
+    return counts
+
+
+class _Block(NamedTuple):
+    """Consecutive lines of a file. `places` says for each kind of note which of these lines have it."""
+
+    first_line: int
+    offset: int
+    size: int
+    places: Mapping[str, Sequence[int]]
+
+
+class NoteFile(IndexedNotes):
+    """The notes that a file had when this was made. Each loop reads them again, a block at a time.
+
+    Raises:
+        OSError: the file can't be read.
+    """
+
+    def __init__(self, node: str, path: Path, origin: int = 0) -> None:
+        self._node = node
+        self._path = path.absolute()
+        self._origin = origin
+        self._blocks: list[_Block] = []
+        self._length = 0
+        self._newest_read: tuple[int, list[bytes]] = (-1, [])
+        self.counts: Counter[str] = Counter()
+        offset = 0
+        for lines in _blocks_of_lines(path):
+            places: dict[str, array[int]] = defaultdict(lambda: array("H"))
+            for place, line in enumerate(lines):
+                places[_kind(line)].append(place)
+            size = sum(map(len, lines))
+            self._blocks.append(_Block(self._length, offset, size, places))
+            self.counts.update({kind: len(found) for kind, found in places.items()})
+            self._length += len(lines)
+            offset += size
+
+    def __len__(self) -> int:
+        return self._length
+
+    def __iter__(self) -> Iterator[NodeNote]:
+        for block in self._blocks:
+            for number, line in enumerate(self._lines(block), block.first_line):
+                yield _note(self._node, number, line, self._origin)
+
+    @overload
+    def __getitem__(self, index: int) -> NodeNote: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[NodeNote]: ...
+    def __getitem__(self, index: int | slice) -> NodeNote | list[NodeNote]:
+        numbers = range(self._length)
+        if isinstance(index, slice):
+            return [self[number] for number in numbers[index]]
+        number = numbers[index]
+        block = self._blocks[bisect_right(self._blocks, number, key=attrgetter("first_line")) - 1]
+        return _note(self._node, number, self._lines(block)[number - block.first_line], self._origin)
+
+    def of_kind(self, *kinds: str) -> Iterator[NodeNote]:
+        present = self.counts.keys() & kinds
+        if not present:
+            return
+        for block in self._blocks:
+            places = sorted(chain.from_iterable(block.places.get(kind, ()) for kind in present))
+            lines = self._lines(block) if places else []
+            for place in places:
+                yield _note(self._node, block.first_line + place, lines[place], self._origin)
+
+    def _lines(self, block: _Block) -> list[bytes]:
+        offset, lines = self._newest_read
+        if offset != block.offset:
+            with self._path.open("rb") as file:
+                file.seek(block.offset)
+                lines = file.read(block.size).split(b"\n")[:-1]
+            self._newest_read = block.offset, lines
+        return lines
+
+
+def _blocks_of_lines(path: Path) -> Iterator[list[bytes]]:
+    """Yield the whole lines of a file, in blocks."""
+    with path.open("rb") as file:
+        while lines := file.readlines(BLOCK_BYTES - 1):
+            if not lines[-1].endswith(b"\n"):
+                # If the node is still writing, the next read would begin in the middle of this line.
+                yield lines[:-1]
+                return
+            yield lines
 
 
 class _Line(msgspec.Struct, gc=False):
-    """A well-formed line, whose fields are not parsed yet."""
+    """A well-formed line."""
 
     time: int
     kind: str
-    fields: msgspec.Raw
+    fields: dict[str, Any]
     again: bool = False
     margin: int = 0
 
 
-class _Reader:
-    """Keeps equal parts of notes only once. An hour has millions, and replicas mostly note the same."""
+_decode = msgspec.json.Decoder(_Line).decode
+_REFUSALS = (msgspec.DecodeError, ValueError, RecursionError)
+_new = tuple.__new__
+"""Half the cost of calling `NodeNote`."""
 
-    def __init__(self) -> None:
-        self._decode = msgspec.json.Decoder(_Line).decode
-        self._decode_fields = msgspec.json.Decoder(dict).decode
-        self._fields: dict[bytes, Mapping[str, Any]] = {}
-        self._time = 0
 
-    def read(self, node: str, path: Path, origin: int) -> list[NodeNote]:
-        try:
-            with path.open("rb") as file:
-                whole = takewhile(lambda line: line.endswith(b"\n"), file)
-                return [self._note(node, number, line, origin) for number, line in enumerate(whole)]
-        except FileNotFoundError:
-            return []
+def _note(node: str, number: int, text: bytes, origin: int) -> NodeNote:
+    try:
+        line = _decode(text)
+    except _REFUSALS:
+        return _odd_note(node, number, text.removesuffix(b"\n"), origin)
+    time = line.time - origin
+    return _new(NodeNote, (node, number, time, intern(line.kind), line.fields, line.again, line.margin))
 
-    def _note(self, node: str, number: int, text: bytes, origin: int) -> NodeNote:
-        try:
-            line = self._decode(text)
-            fields = self._shared(bytes(line.fields))
-        except (msgspec.DecodeError, ValueError, RecursionError):
-            return _odd_note(node, number, text[:-1], origin)
-        if line.time - origin != self._time:  # the notes of one step share their time
-            self._time = line.time - origin
-        return NodeNote(node, number, self._time, intern(line.kind), fields, line.again, line.margin)
 
-    def _shared(self, text: bytes) -> Mapping[str, Any]:
-        if (fields := self._fields.get(text)) is None:
-            fields = self._fields[text] = {
-                intern(name): intern(value) if type(value) is str else value
-                for name, value in self._decode_fields(text).items()
-            }
-        return fields
+def _kind(text: bytes) -> str:
+    try:
+        return intern(_decode(text).kind)
+    except _REFUSALS:
+        return _odd_note("", 0, text, 0).kind
 
 
 def _parsed(line: bytes) -> Any:

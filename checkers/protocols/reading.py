@@ -14,6 +14,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.promise import all_of_kind
+
 from ..values import show
 
 if TYPE_CHECKING:
@@ -40,23 +42,20 @@ def readable(promise: Promise, run: Run) -> Run:
     seen = set()
     foreign: dict[tuple[str, int], NodeNote] = {}
     if reads:
-        for notes in run.notes.values():
-            for note in notes:
-                fields = reads.get(note.kind)
-                if fields is None:
-                    continue
-                if len(fields) > 1 and fields.keys().isdisjoint(note.fields):
-                    foreign[note.node, note.line] = note
-                else:
-                    _check(note, fields)
-                    seen.add(note.kind)
+        for note in all_of_kind(run.notes, *reads):
+            fields = reads[note.kind]
+            if len(fields) > 1 and fields.keys().isdisjoint(note.fields):
+                foreign[note.node, note.line] = note
+            else:
+                _check(note, fields)
+                seen.add(note.kind)
     if not foreign:
         return run
     for note in foreign.values():
         if note.kind not in seen:
             _check(note, reads[note.kind])
     own = {
-        node: [each for each in notes if (node, each.line) not in foreign]
+        node: [note for note in notes if (node, note.line) not in foreign]
         for node, notes in run.notes.items()
     }
     return replace(run, notes=own)

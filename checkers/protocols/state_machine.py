@@ -18,10 +18,11 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.promise import Broken, Promise, of_kind
 from splitbrain.systems.repeated_notes import OMITTED
 
 from ..values import freeze, show
+from .subjects import Claims
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -46,8 +47,9 @@ class StateMachineSafety(Promise):
         """Yield the first slot that each replica left out, then each slot with two commands."""
         for notes in run.notes.values():
             yield from islice(_gaps(notes), 1)
+        applied = Claims((_slot(note), note.fields["value"]) for note in run.known("applied"))
         first: dict[int, NodeNote] = {}
-        for note in sorted(run.known("applied"), key=lambda note: note.time):
+        for note in applied.disputed().select(run.known("applied"), _slot):
             earlier = first.setdefault(note.fields["slot"], note)
             if freeze(earlier.fields["value"]) != freeze(note.fields["value"]):
                 yield _difference(earlier, note)
@@ -58,7 +60,7 @@ class StateMachineSafety(Promise):
 def _gaps(notes: Sequence[NodeNote]) -> Iterator[Broken]:
     """Yield each place at which one replica went on with a later slot than the next."""
     before: NodeNote | None = None
-    for note in notes:
+    for note in of_kind(notes, "applied", INSTALLED, OMITTED):
         if note.kind == "applied":
             if before is not None and _slot(note) > _slot(before) + 1:
                 yield _skipped(before, note)

@@ -31,6 +31,8 @@ from .loading import HistorySource, load, path_of
 from .options import Initial, of_certificate, parse_json
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from splitbrain.checkers.budget import Budget
     from splitbrain.systems.promise import NodeNote
 
@@ -275,7 +277,7 @@ def _history(source: HistorySource, proof: Mapping[str, Any], max_memory: int | 
         ) from error
 
 
-def _notes(run: Path, outcome: Outcome | None) -> dict[str, list[NodeNote]]:
+def _notes(run: Path, outcome: Outcome | None) -> dict[str, Sequence[NodeNote]]:
     """Read the notes of a run's nodes, with their times on the controller's clock."""
     from splitbrain.checkers.protocols.notes import load_notes
 

@@ -15,7 +15,7 @@ from .replays import ROLE, current_case
 from .versions import version_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.systems.promise import NodeNote
@@ -92,7 +92,9 @@ def _first_note_time(path: Path) -> int:
     return max(times)
 
 
-def current_notes(path: Path, system: str, notes: dict[str, list[NodeNote]]) -> dict[str, list[NodeNote]]:
+def current_notes(
+    path: Path, system: str, notes: dict[str, Sequence[NodeNote]]
+) -> dict[str, Sequence[NodeNote]]:
     """Return a run's notes with current names: kv's `appended` is now `applied`."""
     if system != "kv" or not is_old_run(path):
         return notes

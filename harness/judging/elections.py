@@ -17,6 +17,7 @@ from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.errors import Caveat
+from splitbrain.systems.promise import of_kind
 from splitbrain.systems.system import Leader
 
 from ..verdict import Alarm
@@ -92,7 +93,7 @@ def _terms(
     claims: dict[object, dict[str, NodeNote]] = defaultdict(dict)
     field = str(leader.rank_by)
     for member in members:
-        for note in notes.get(member.name, ()):
+        for note in of_kind(notes.get(member.name, ()), leader.kind):
             number = note.fields.get(field) if leader.matches(note.kind, note.fields) else None
             if number is not None and number is not True:
                 claims[member.role, member.group, freeze(number)].setdefault(member.name, note)

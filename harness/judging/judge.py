@@ -7,10 +7,8 @@ one from another machine. The package's heading lists its steps.
 from __future__ import annotations
 
 import shlex
-from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +16,7 @@ from msgspec import UNSET
 
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import coverage_of
-from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.checkers.protocols.notes import count_kinds, load_notes
 from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.checkers.sensitivity.score import measure_sensitivity
 from splitbrain.histories import History, HistoryError, read_history
@@ -327,7 +325,7 @@ def _coverage(
     """Return what the run has tested, and what it has left out."""
     of_members = {member.name: notes.get(member.name, []) for member in facts.members}
     return (
-        {"notes": dict(sorted(Counter(note.kind for note in chain(*notes.values())).items()))}
+        {"notes": dict(sorted(count_kinds(notes).items()))}
         | coverage_of_faults(facts, unsent_values(spec))
         | {"exposure": exposure(facts), "leader_changes": leader_changes(facts, of_members)}
         | ({"crash_points": points} if (points := to_json(outcome.crash_points)) else {})

@@ -9,7 +9,11 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from heapq import nsmallest
 from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.protocols.notes import count_kinds
+from splitbrain.systems.promise import of_kind
 
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED
@@ -125,17 +129,17 @@ def notes_data(notes: Mapping[str, Sequence[NodeNote]], near: int | None) -> dic
     notes such as elections all stay.
     """
     names = list(notes)
-    by_kind: dict[str, list[tuple[int, int, NodeNote]]] = defaultdict(list)
-    for number, of_node in enumerate(notes.values()):
-        for note in of_node:
-            by_kind[note.kind].append((note.time, number, note))
+    counts = count_kinds(notes)
     chosen: list[tuple[int, int, NodeNote]] = []
-    for done, kind in enumerate(sorted(by_kind, key=lambda each: len(by_kind[each]))):
-        share = (MAX_NOTES - len(chosen)) // (len(by_kind) - done)
-        of_kind = by_kind[kind]
-        if len(of_kind) > share:
-            of_kind.sort(key=lambda each: abs(each[0] - (near or 0)))
-        chosen += of_kind[:share]
+    for done, kind in enumerate(sorted(counts, key=counts.__getitem__)):
+        share = (MAX_NOTES - len(chosen)) // (len(counts) - done)
+        timed = (
+            (note.time, number, note)
+            for number, of_node in enumerate(notes.values())
+            for note in of_kind(of_node, kind)
+        )
+        is_too_many = counts[kind] > share
+        chosen += nsmallest(share, timed, key=lambda row: abs(row[0] - (near or 0))) if is_too_many else timed
     chosen.sort(key=lambda each: each[:2])
     in_all = sum(map(len, notes.values()))
     return {

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from .. import Broken, Promise, Run
 from ..contract import SECOND
-from ..promise import NodeNote
+from ..promise import NodeNote, of_kind
 
 MAX_DOUBT_NS = 3 * SECOND
 """How long a participant may be in doubt while nothing disturbs it or the coordinator."""
@@ -37,15 +37,18 @@ class BlocksOnlyWithoutCoordinator(Promise):
 
 def doubts(run: Run) -> Iterator[tuple[NodeNote, int]]:
     """Yield each vote for yes, and when its node knew the outcome (or the run ended)."""
-    known: dict[tuple[str, str], int] = {}
-    for note in run.known("decided"):
-        known.setdefault((note.node, note.fields["txn"]), note.time)
-    restarts = list(run.known("restored"))
-    for voted in run.noted("voted", yes=True):
-        txn = voted.fields["txn"]
-        if (voted.node, txn) in known:
-            yield voted, known[voted.node, txn]
-            continue
-        # A crash may lose the note of a decision, and a snapshot doesn't repeat it.
-        later = (note for note in restarts if note.node == voted.node and note.line > voted.line)
-        yield voted, next((note.time for note in later if txn not in note.fields["in_doubt"]), run.ended)
+    for notes in run.notes.values():
+        in_doubt: dict[str, NodeNote] = {}
+        for note in of_kind(notes, "voted", "decided", "restored"):
+            if note.kind == "voted":
+                if note.fields["yes"] and not note.again:
+                    in_doubt.setdefault(note.fields["txn"], note)
+            elif note.kind == "decided":
+                if voted := in_doubt.pop(note.fields["txn"], None):
+                    yield voted, note.time
+            else:
+                # A crash may lose the note of a decision, and a snapshot doesn't repeat it.
+                for txn in [txn for txn in in_doubt if txn not in note.fields["in_doubt"]]:
+                    yield in_doubt.pop(txn), note.time
+        for voted in in_doubt.values():
+            yield voted, run.ended

@@ -62,7 +62,7 @@ from .retention import retention
 from .vocabulary import clusters, read_facts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from .facts import Facts, Leadership, Vote
 
@@ -76,8 +76,8 @@ class RaftSafety(Promise):
     summary = "Raft's safety properties, checked on the nodes' notes"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        for each in self.decide(run.notes).violations:
-            yield Broken(each.kind, each.summary, ())
+        for found in self.decide(run.notes).violations:
+            yield Broken(found.kind, found.summary, ())
 
     check_so_far = check
 
@@ -88,7 +88,7 @@ class RaftSafety(Promise):
         """
         total = sum(map(len, notes.values()))
         all_facts = [read_facts(cluster) for cluster in clusters(notes)]
-        violations = [each for facts in all_facts for each in contradictions(facts)]
+        violations = [found for facts in all_facts for found in contradictions(facts)]
         if violations:
             return CheckResult(
                 checker=self.name,
@@ -102,20 +102,20 @@ class RaftSafety(Promise):
             reason = f"None of the {total} notes is about the protocol"
             reason = reason if total else "The nodes reported no events (notes)"
             return CheckResult(self.name, "unknown", METHOD, f"{reason}, so no invariant was tested.")
-        malformed = [note for facts in all_facts for note in facts.malformed]
+        malformed = sum(len(facts.malformed) for facts in all_facts)
         if malformed:
-            first = malformed[0]
+            first = next(facts.note_at(facts.malformed[0]) for facts in all_facts if facts.malformed)
             return CheckResult(
                 checker=self.name,
                 valid="unknown",
                 method=METHOD,
-                reason=f"{len(malformed)} of {total} notes are malformed; the first is a {first.kind!r} at "
+                reason=f"{malformed} of {total} notes are malformed; the first is a {first.kind!r} at "
                 f"line {first.line} of {first.node}. The others violate no invariant.",
             )
         return self._held(notes, all_facts)
 
     def _held(self, notes: Mapping[str, Sequence[NodeNote]], all_facts: Sequence[Facts]) -> CheckResult:
-        led = sorted({(each.note.node, each.term) for facts in all_facts for each in facts.leaderships})
+        led = sorted({(claim.note.node, claim.term) for facts in all_facts for claim in facts.leaderships})
         leaders: dict[str, list[int]] = {}
         for node, term in led:
             leaders.setdefault(node, []).append(term)
@@ -125,7 +125,12 @@ class RaftSafety(Promise):
             "notes": {node: len(node_notes) for node, node_notes in notes.items()},
             "leaders": leaders,
         }
-        filled = sum(len({index for index, _ in facts.entries.first}) for facts in all_facts)
+        filled = sum(
+            len({index for index, _ in page})
+            for facts in all_facts
+            for page in facts.entries.first.starting_at()
+        )
+        committed = sum(max(facts.commits.highest_in_term.values(), default=0) for facts in all_facts)
         return CheckResult(
             checker=self.name,
             valid=True,
@@ -137,15 +142,15 @@ class RaftSafety(Promise):
             + (f" clusters: {len(all_facts)}," if len(all_facts) > 1 else "")
             + f" terms with a leader: {len(led)},"
             f" log indices filled: {filled:,},"
-            f" committed: {sum(_highest(commit.last for commit in facts.commits) for facts in all_facts):,},"
-            f" applied: {sum(_highest(facts.states.first) for facts in all_facts):,},"
+            f" committed: {committed:,},"
+            f" applied: {sum(map(_highest_applied, all_facts)):,},"
             f" snapshots: {sum(len(facts.snapshots) for facts in all_facts)}.",
             certificate=certificate,
         )
 
 
-def _highest(indices: Iterable[int]) -> int:
-    return max(indices, default=0)
+def _highest_applied(facts: Facts) -> int:
+    return max((index for page in facts.states.first.starting_at() for index in page), default=0)
 
 
 def contradictions(facts: Facts) -> Iterator[Violation]:
@@ -167,8 +172,8 @@ def election_safety(facts: Facts) -> Iterator[Violation]:
 def _two_leaders(facts: Facts) -> Iterator[tuple[int, Violation]]:
     """Yield each term with two leaders, and the violation."""
     terms: dict[int, list[Leadership]] = defaultdict(list)
-    for each in facts.leaderships:
-        terms[each.term].append(each)
+    for claim in facts.leaderships:
+        terms[claim.term].append(claim)
     for term, claims in sorted(terms.items()):
         first = claims[0]
         story = [
@@ -176,15 +181,15 @@ def _two_leaders(facts: Facts) -> Iterator[tuple[int, Violation]]:
             for node, candidates in _votes(facts, term).items()
             if len(candidates) > 1
         ]
-        rival = next((each for each in claims if each.note.node != first.note.node), None)
+        rival = next((claim for claim in claims if claim.note.node != first.note.node), None)
         if rival is not None:
-            names = sorted({each.note.node for each in claims})
+            names = sorted({claim.note.node for claim in claims})
             who = f"{' and '.join(names)} were both" if len(names) == 2 else f"{', '.join(names)} were all"
             summary = f"{who} elected leader of term {term}."
-            claim = f"it leads term {term}"
-            yield term, violation("ES", summary, [(first.note, claim), (rival.note, claim)], story)
+            says = f"it leads term {term}"
+            yield term, violation("ES", summary, [(first.note, says), (rival.note, says)], story)
             continue
-        again = next((each for each in claims if each.startup is not first.startup), None)
+        again = next((claim for claim in claims if claim.startup is not first.startup), None)
         if again is not None:
             cited = [
                 (first.note, f"it leads term {term}"),
@@ -205,7 +210,7 @@ def _two_votes(facts: Facts, reported: set[int]) -> Iterator[Violation]:
             yield violation(
                 "ES",
                 f"{vote.note.node} voted for {first.candidate} and for {vote.candidate} in term {vote.term}.",
-                [(each.note, f"it votes for {each.candidate} in term {each.term}") for each in (first, vote)],
+                [(one.note, f"it votes for {one.candidate} in term {one.term}") for one in (first, vote)],
             )
 
 
@@ -219,11 +224,12 @@ def _votes(facts: Facts, term: int) -> dict[str, list[str]]:
 
 def log_matching(facts: Facts) -> Iterator[Violation]:
     """Yield a violation for the lowest entry that two logs hold with different digests."""
-    conflicts = facts.entries.conflicts
-    if not conflicts:
+    if facts.entries.lowest_conflict is None:
         return
-    (index, term), (one, first), (two, second) = min(conflicts, key=lambda conflict: conflict[0])
-    places = len({place for place, _, _ in conflicts})
+    (index, term), (one, first_place), (two, second_place) = facts.entries.lowest_conflict
+    first = facts.note_at(first_place)
+    second = facts.note_at(second_place)
+    places = len(facts.entries.disputed)
     logs = f"The logs of {first.node} and {second.node} both"
     if first.node == second.node:
         logs = f"The log of {first.node} at two different times"
@@ -240,12 +246,13 @@ def log_matching(facts: Facts) -> Iterator[Violation]:
 
 def state_machine_safety(facts: Facts) -> Iterator[Violation]:
     """Yield the lowest index up to which two state machines had applied different entries."""
-    conflicts = facts.states.conflicts
-    if not conflicts:
+    if facts.states.lowest_conflict is None:
         return
-    index, (one, first), (two, second) = min(conflicts, key=lambda conflict: conflict[0])
+    index, (one, first_place), (two, second_place) = facts.states.lowest_conflict
+    first = facts.note_at(first_place)
+    second = facts.note_at(second_place)
     story = []
-    if index > 1 and index - 1 not in facts.states.first:
+    if index > 1 and index - 1 not in facts.states.first.at(index - 1):
         story.append("The nodes' notes don't show whether their logs already differed at an earlier index.")
     yield violation(
         "SMS",

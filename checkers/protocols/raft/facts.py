@@ -2,8 +2,9 @@
 
 Log matching and state-machine safety each require something to be unique: the prefix that ends in the entry
 of an index and a term, and the prefix that state machines have at an index. `Prefixes` keeps the first claim
-about each and the later ones that differ, so a run without conflicts costs one dictionary lookup per claim
-and creates no objects.
+about each, and the lowest subject about which a later one differs.
+
+What there is for each index of the log is kept in `Pages`, and names its note only by its `Place`.
 """
 
 from __future__ import annotations
@@ -11,13 +12,17 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias, TypeVar
 
+from .pages import Pages
+
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.systems.promise import NodeNote
 
 Digest: TypeAlias = "str | int"
-Claim: TypeAlias = "tuple[Digest, NodeNote]"
+Place: TypeAlias = "tuple[str, int]"
+"""A node, and the position of a note among its notes."""
+Claim: TypeAlias = "tuple[Digest, Place]"
 """A digest, and the note that states it."""
 
 Subject = TypeVar("Subject", int, tuple[int, int])
@@ -44,14 +49,15 @@ class LogSpan(NamedTuple):
     """A log held `entries` (pairs of a term and a digest) from `first` on, and nothing after them.
 
     `before` is the digest below the first one, if the note states it. `then` is the node's next note, if the
-    fact depends on both.
+    fact depends on both. `is_new_disk` says that the log is that of another machine under the same name.
     """
 
     first: int
     entries: Sequence[tuple[int, Digest]]
     before: Digest | None
-    note: NodeNote
-    then: NodeNote | None = None
+    place: Place
+    then: Place | None = None
+    is_new_disk: bool = False
 
 
 class Commit(NamedTuple):
@@ -60,7 +66,7 @@ class Commit(NamedTuple):
     last: int
     digest: Digest
     in_term: int
-    note: NodeNote
+    place: Place
 
 
 class Vote(NamedTuple):
@@ -71,50 +77,95 @@ class Vote(NamedTuple):
     note: NodeNote
 
 
-@dataclass(frozen=True, slots=True)
 class Prefixes(Generic[Subject]):
-    """Digests that must be unique per subject: the first claim, and the claims that differ."""
+    """Digests that must be unique per subject. Each subject belongs to one index."""
 
-    first: dict[Subject, Claim] = field(default_factory=dict)
-    conflicts: list[tuple[Subject, Claim, Claim]] = field(default_factory=list)
-    """A subject, the first claim about it and one that differs, in the order of reading."""
+    def __init__(self) -> None:
+        self.first: Pages[Subject, Claim] = Pages()
+        self.disputed: set[Subject] = set()
+        self.lowest_conflict: tuple[Subject, Claim, Claim] | None = None
+        """The lowest disputed subject, the first claim about it, and the first that differs."""
 
-    def add(self, subject: Subject, digest: Digest, note: NodeNote) -> None:
-        known = self.first.get(subject)
+    def add(self, index: int, subject: Subject, digest: Digest, place: Place) -> None:
+        page = self.first.at(index)
+        known = page.get(subject)
         if known is None:
-            self.first[subject] = (digest, note)
+            page[subject] = (digest, place)
         elif known[0] != digest:
-            self.conflicts.append((subject, known, (digest, note)))
+            self.disputed.add(subject)
+            if self.lowest_conflict is None or subject < self.lowest_conflict[0]:
+                self.lowest_conflict = (subject, known, (digest, place))
+
+
+class Commits:
+    """For each committed index and digest, the commit with the lowest term."""
+
+    def __init__(self) -> None:
+        self._pages: Pages[int, dict[Digest, tuple[int, Place]]] = Pages()
+        self.highest_in_term: dict[int, int] = {}
+
+    def add(self, index: int, digest: Digest, in_term: int, place: Place) -> None:
+        digests = self._pages.at(index).setdefault(index, {})
+        if digest not in digests or in_term < digests[digest][0]:
+            digests[digest] = (in_term, place)
+            if index > self.highest_in_term.get(in_term, -1):
+                self.highest_in_term[in_term] = index
+
+    def terms_at(self, index: int) -> Mapping[Digest, tuple[int, Place]]:
+        """Return the term and the note of each digest that was committed at an index."""
+        return self._pages.at(index).get(index) or {}
+
+    def get(self, index: int, digest: Digest) -> Commit:
+        return Commit(index, digest, *self.terms_at(index)[digest])
+
+    def above(self, index: int) -> Iterator[Commit]:
+        """Yield the commits of higher indices, by rising index."""
+        for page in self._pages.starting_at(index):
+            for higher in sorted(number for number in page if number > index):
+                for digest, (in_term, place) in page[higher].items():
+                    yield Commit(higher, digest, in_term, place)
+
+
+class Spans:
+    """The contents of one node's log, in the order of its notes."""
+
+    def __init__(self) -> None:
+        self._pages: Pages[int, LogSpan] = Pages()
+        self._count = 0
+
+    def append(self, span: LogSpan) -> None:
+        self._pages.at(self._count)[self._count] = span
+        self._count += 1
+
+    def __iter__(self) -> Iterator[LogSpan]:
+        for page in self._pages.starting_at():
+            yield from page.values()
 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """The facts from the notes of all nodes, each with its note."""
+    """The facts from the `notes` of all nodes, each with its note."""
 
+    notes: Mapping[str, Sequence[NodeNote]]
+    logs: Mapping[str, Spans]
     leaderships: list[Leadership] = field(default_factory=list)
     elections: list[Election] = field(default_factory=list)
     votes: list[Vote] = field(default_factory=list)
-    commits: list[Commit] = field(default_factory=list)
-    logs: dict[str, list[LogSpan]] = field(default_factory=dict)
-    """The contents of each node's log, in the order of its notes."""
+    commits: Commits = field(default_factory=Commits)
     entries: Prefixes[tuple[int, int]] = field(default_factory=Prefixes)
     """The prefix that ends in the entry of an (index, term), in any log or snapshot."""
     states: Prefixes[int] = field(default_factory=Prefixes)
     """The prefix that a state machine has at an index, by applying entries or from a snapshot."""
-    snapshots: list[NodeNote] = field(default_factory=list)
-    malformed: list[NodeNote] = field(default_factory=list)
+    snapshots: list[Place] = field(default_factory=list)
+    malformed: list[Place] = field(default_factory=list)
 
-    def earliest_commits(self) -> dict[int, dict[Digest, Commit]]:
-        """Return for each committed index and digest the note with the lowest term, by rising index."""
-        commits: dict[int, dict[Digest, Commit]] = {}
-        for commit in self.commits:
-            index, digest, in_term, _ = commit
-            known = commits.setdefault(index, {}).setdefault(digest, commit)
-            if in_term < known.in_term:
-                commits[index][digest] = commit
-        return dict(sorted(commits.items()))
+    def note_at(self, place: Place) -> NodeNote:
+        node, position = place
+        return self.notes[node][position]
 
     @property
     def empty(self) -> bool:
         """Whether the notes state nothing that an invariant checks."""
-        return not (self.leaderships or self.entries.first or self.commits or self.states.first)
+        return not (
+            self.leaderships or self.entries.first or self.commits.highest_in_term or self.states.first
+        )

@@ -2,133 +2,136 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from itertools import accumulate
-from sys import maxsize
+from collections import defaultdict
 from typing import TYPE_CHECKING, TypeAlias
 
 from ..notes import violation
+from .pages import Pages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
     from splitbrain.systems.promise import NodeNote
 
     from ...result import Violation
-    from .facts import Commit, Digest, Election, Facts, LogSpan
+    from .facts import Claim, Commit, Digest, Election, Facts, Place, Spans
 
-ChainLink: TypeAlias = "tuple[Digest, NodeNote]"
-"""The digest below an entry, and the note of the node that states it."""
+Chain: TypeAlias = "Pages[tuple[int, Digest], Claim | None]"
+"""For an index and its digest, the digest below it by one node's notes; None where they disagree."""
 
 
 def leader_completeness(facts: Facts) -> Iterator[Violation]:
-    """Yield a violation for each election whose leader provably lacked a committed entry."""
-    if not facts.elections:
-        return
-    commits = facts.earliest_commits()
-    indices = list(commits)
-    # From each of these on, the earliest term in which an entry was committed.
-    terms = (min(commit.in_term for commit in commits[index].values()) for index in reversed(indices))
-    earliest = [*accumulate(terms, min, initial=maxsize)][::-1]
-    chains: dict[str, dict[tuple[int, Digest], ChainLink | None]] = {}
-    for election in sorted(facts.elections, key=lambda each: each.term):
-        node = election.note.node
-        is_too_short = earliest[bisect_right(indices, election.last)] < election.term
-        found = _missing(election, commits, facts) if is_too_short else None
-        if found is None:
-            if node not in chains:
-                chains[node] = _chain(facts.logs.get(node, ()))
-            found = _different(election, commits, chains[node])
-        if found is not None:
-            yield found
+    """Yield a violation for each election whose leader provably lacked a committed entry, by rising term."""
+    elections: dict[str, list[Election]] = defaultdict(list)
+    for election in facts.elections:
+        elections[election.note.node].append(election)
+    found: list[tuple[int, Violation]] = []
+    for node, of_node in elections.items():
+        chain = _build_chain(facts.logs[node])
+        for election in sorted(of_node, key=lambda election: election.term):
+            broken = _find_missing(election, facts) or _find_different(election, chain, facts)
+            if broken is not None:
+                found.append((election.term, broken))
+    for _, broken in sorted(found, key=lambda pair: pair[0]):
+        yield broken
 
 
-def _chain(spans: Sequence[LogSpan]) -> dict[tuple[int, Digest], ChainLink | None]:
-    """Return the digest below each digest, by a node's notes; None where they disagree."""
-    below: dict[tuple[int, Digest], ChainLink | None] = {}
-    for first, entries, previous, note, _ in spans:
-        before = previous
-        for index, (_, digest) in enumerate(entries, first):
+def _build_chain(spans: Spans) -> Chain:
+    chain: Chain = Pages()
+    for span in spans:
+        before = span.before
+        for index, (_, digest) in enumerate(span.entries, span.first):
             if before is not None:
-                known = below.setdefault((index, digest), (before, note))
+                page = chain.at(index)
+                known = page.setdefault((index, digest), (before, span.place))
                 if known is not None and known[0] != before:
-                    below[index, digest] = None
+                    page[index, digest] = None
             before = digest
-    return below
+    return chain
 
 
-def _missing(
-    election: Election, commits: Mapping[int, Mapping[Digest, Commit]], facts: Facts
-) -> Violation | None:
-    """The leader's log ended before an index that an earlier term had committed."""
-    for index, candidates in commits.items():
-        if index <= election.last:
-            continue
-        for commit in candidates.values():
-            if commit.in_term < election.term:
-                return _violation(
-                    election,
-                    commit,
-                    f"whose log ended at {election.last}",
-                    [(election.note, f"leader of term {election.term}, its log ends at {election.last}")],
-                    _dropped(commit, election.note, facts),
-                )
-    return None
+def _find_missing(election: Election, facts: Facts) -> Violation | None:
+    """Return the violation if the leader's log ended before an index that an earlier term had committed."""
+    highest = facts.commits.highest_in_term
+    if not any(term < election.term and index > election.last for term, index in highest.items()):
+        return None
+    commit = next(commit for commit in facts.commits.above(election.last) if commit.in_term < election.term)
+    cited = [(election.note, f"leader of term {election.term}, its log ends at {election.last}")]
+    story = _explain_by_snapshot(commit, election.note, facts)
+    return _violation(election, commit, facts, f"whose log ended at {election.last}", cited, story=story)
 
 
-def _dropped(commit: Commit, elected: NodeNote, facts: Facts) -> list[str]:
+def _explain_by_snapshot(commit: Commit, elected: NodeNote, facts: Facts) -> list[str]:
     """Return an explanation if the leader had the entry until it installed a snapshot."""
     node = elected.node
-    for snapshot in reversed(facts.snapshots):
-        if snapshot.node != node or snapshot.line > elected.line or snapshot.kind != "snapshot-installed":
+    holders = (span for span in facts.logs[node] if commit.digest in [digest for _, digest in span.entries])
+    held = next(holders, None)
+    if held is None:
+        return []
+    own = [place for place in facts.snapshots if place[0] == node and place > held.place]
+    for snapshot in map(facts.note_at, reversed(own)):
+        if snapshot.line > elected.line or snapshot.kind != "snapshot-installed":
             continue
         last = snapshot.fields["last"]
-        if last < commit.last and any(
-            (commit.digest in [digest for _, digest in span.entries]) and span.note.line < snapshot.line
-            for span in facts.logs.get(node, ())
-        ):
+        if last < commit.last:
             story = f"{node} once held entry {commit.last}, and then installed a snapshot up to"
             return [f"{story} {snapshot.fields['index']} that left its log ending at {last}."]
     return []
 
 
-def _different(
-    election: Election,
-    commits: Mapping[int, Mapping[Digest, Commit]],
-    below: dict[tuple[int, Digest], ChainLink | None],
-) -> Violation | None:
-    """The leader's digest chain differs from a digest that an earlier term had committed."""
-    end = f"leader of term {election.term}, its log ends at {election.last} with digest {election.digest}"
-    cited: list[tuple[NodeNote, str]] = [(election.note, end)]
+def _walk_down(election: Election, chain: Chain) -> Iterator[tuple[int, Digest, Place | None]]:
+    """Yield each index and digest of a leader's log from its end down, with the note that led there."""
     index, digest = election.last, election.digest
-    undisputed: list[tuple[int, Digest]] = []
+    place = None
     while digest is not None and index > 0:
-        for committed, commit in commits.get(index, {}).items():
-            if committed != digest and commit.in_term < election.term:
-                return _violation(
-                    election, commit, f"whose log had a different entry there (digest {digest})", cited
-                )
-            if committed != digest:
-                undisputed.clear()  # a leader of a later term has to get this far again
-        link = below.get((index, digest))
+        link = chain.at(index).get((index, digest))
+        yield index, digest, place
         if link is None:
-            break
-        undisputed.append((index, digest))
-        index = index - 1
-        (digest, note) = link
-        if cited[-1][0] is not note:
-            cited.append((note, f"its log at index {index + 1} and below"))
-    # No commit differs from the chain below these, so the node's next election need not go through it.
-    for entry in undisputed:
-        del below[entry]
+            return
+        index -= 1
+        digest, place = link
+
+
+def _find_different(election: Election, chain: Chain, facts: Facts) -> Violation | None:
+    """Return the violation if the leader's chain differs from a digest that an earlier term had committed."""
+    lowest_dispute = election.last + 1
+    for index, digest, _ in _walk_down(election, chain):
+        for committed, (in_term, _) in facts.commits.terms_at(index).items():
+            if committed == digest:
+                continue
+            if in_term < election.term:
+                how = f"whose log had a different entry there (digest {digest})"
+                cited = _cite_chain(election, chain, index, facts)
+                return _violation(election, facts.commits.get(index, committed), facts, how, cited)
+            lowest_dispute = index  # a leader of a later term has to get this far again
+    # No commit differs from the chain below that, so the node's next election need not go through it.
+    for index, digest, _ in _walk_down(election, chain):
+        if index <= lowest_dispute:
+            chain.at(index).pop((index, digest), None)
     return None
+
+
+def _cite_chain(election: Election, chain: Chain, lowest: int, facts: Facts) -> list[tuple[NodeNote, str]]:
+    """Return the notes that lead from the end of a leader's log down to an index."""
+    end = f"leader of term {election.term}, its log ends at {election.last} with digest {election.digest}"
+    cited = [(election.note, end)]
+    previous = None
+    for index, _, place in _walk_down(election, chain):
+        if index < lowest:
+            break
+        if place is not None and place != previous:
+            cited.append((facts.note_at(place), f"its log at index {index + 1} and below"))
+        previous = place
+    return cited
 
 
 def _violation(
     election: Election,
     commit: Commit,
+    facts: Facts,
     how: str,
     cited: Sequence[tuple[NodeNote, str]],
+    *,
     story: Sequence[str] = (),
 ) -> Violation:
     committed = f"entry {commit.last} committed with digest {commit.digest}, in term {commit.in_term}"
@@ -136,4 +139,4 @@ def _violation(
         f"Entry {commit.last} was committed in term {commit.in_term} or earlier, but is missing"
         f" from the log of {election.note.node}, elected in term {election.term}, {how}."
     )
-    return violation("LC", summary, [(commit.note, committed), *cited], story)
+    return violation("LC", summary, [(facts.note_at(commit.place), committed), *cited], story)

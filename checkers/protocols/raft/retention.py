@@ -29,69 +29,64 @@ Nothing is concluded from lost notes: an entry that was never noted as held is n
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, TypeAlias
 
 from ..notes import violation
+from .pages import Pages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
-    from splitbrain.systems.promise import NodeNote
+    from collections.abc import Iterator
 
     from ...result import Violation
-    from .facts import Commit, Digest, Facts, LogSpan
+    from .facts import Commit, Digest, Facts, LogSpan, Place, Spans
 
-
-class _Held(NamedTuple):
-    """A log held an entry: with this digest, when its last entry was of term `bound`."""
-
-    digest: Digest
-    bound: int
-    note: NodeNote
+_Held: TypeAlias = "tuple[Digest, int, Place]"
+"""A log held an entry: its digest, the term of that log's last entry, and the note."""
 
 
 def retention(facts: Facts) -> Iterator[Violation]:
     """Yield for each node the first committed entry that it stored and lost."""
-    if not facts.commits:
-        return
-    commits = facts.earliest_commits()
     for spans in facts.logs.values():
-        found = _lost(spans, commits)
+        found = _first_loss(spans, facts)
         if found is not None:
             yield found
 
 
-def _lost(spans: Sequence[LogSpan], commits: Mapping[int, Mapping[Digest, Commit]]) -> Violation | None:
+def _first_loss(spans: Spans, facts: Facts) -> Violation | None:
     """Follow one node's log through its notes."""
-    held: dict[int, _Held] = {}
+    held: Pages[int, _Held] = Pages()
     end = 0
     for span in spans:
-        if span.note.fields.get("new_disk") is True:
-            held.clear()
+        if span.is_new_disk:
+            held = Pages()
         first, entries = span.first, span.entries
         last = first + len(entries) - 1
         for index in range(first, end + 1):
-            before = held.pop(index, None)
-            if before is None or (index <= last and entries[index - first][1] == before.digest):
+            before = held.at(index).pop(index, None)
+            if before is None:
                 continue
-            commit = commits[index][before.digest]
-            if commit.in_term <= before.bound:
-                return _violation(index, commit, before, span)
+            digest, last_term, _ = before
+            is_kept = index <= last and entries[index - first][1] == digest
+            if not is_kept and digest in facts.commits.terms_at(index):
+                commit = facts.commits.get(index, digest)
+                if commit.in_term <= last_term:
+                    return _violation(commit, before, span, facts)
         end = last
         for index, (_, digest) in enumerate(entries, first):
-            if index in commits and digest in commits[index]:
-                held[index] = _Held(digest, entries[-1][0], span.note)
+            held.at(index)[index] = (digest, entries[-1][0], span.place)
     return None
 
 
-def _violation(index: int, commit: Commit, held: _Held, span: LogSpan) -> Violation:
-    node = span.note.node
+def _violation(commit: Commit, held: _Held, span: LogSpan, facts: Facts) -> Violation:
+    node, _ = span.place
+    _, last_term, held_at = held
+    index = commit.last
     last = span.first + len(span.entries) - 1
     now = f"its log ends at {last}" if last < index else f"its log has a different entry {index}"
     cited = [
-        (commit.note, f"entry {index} committed with digest {commit.digest}, in term {commit.in_term}"),
-        (held.note, f"its log holds entry {index} with that digest, and ends in term {held.bound}"),
-        (span.note, now),
+        (commit.place, f"entry {index} committed with digest {commit.digest}, in term {commit.in_term}"),
+        (held_at, f"its log holds entry {index} with that digest, and ends in term {last_term}"),
+        (span.place, now),
     ]
     if span.then is not None:
         cited.append((span.then, "and it never replaced the entries that it had removed"))
@@ -99,5 +94,5 @@ def _violation(index: int, commit: Commit, held: _Held, span: LogSpan) -> Violat
         "LC",
         f"Entry {index} was committed in term {commit.in_term} or earlier, and {node} had stored it,"
         f" but lost it: {now}.",
-        cited,
+        [(facts.note_at(place), says) for place, says in cited],
     )

@@ -37,11 +37,13 @@ as malformed. Fields may be a simulated node's own objects, with tuples where a 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.promise import of_kind
+
 from ..notes import UNREADABLE
-from .facts import Commit, Digest, Election, Facts, Leadership, LogSpan, Vote
+from .facts import Digest, Election, Facts, Leadership, LogSpan, Place, Spans, Vote
 
 if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote
@@ -59,7 +61,7 @@ def clusters(notes: Mapping[str, Sequence[NodeNote]]) -> list[dict[str, Sequence
     cluster_of: dict[str, int] = {}
     found: list[dict[str, Sequence[NodeNote]]] = []
     for own in notes.values():
-        named = next((note.fields.get("cluster") for note in own if note.kind == "recovered"), None)
+        named = next((note.fields.get("cluster") for note in of_kind(own, "recovered")), None)
         if isinstance(named, (list, tuple)) and cluster_of.keys().isdisjoint(map(str, named)):
             cluster_of.update(dict.fromkeys(map(str, named), len(found)))
             found.append({})
@@ -71,145 +73,133 @@ def clusters(notes: Mapping[str, Sequence[NodeNote]]) -> list[dict[str, Sequence
 
 def read_facts(notes: Mapping[str, Sequence[NodeNote]]) -> Facts:
     """Return what the notes of one cluster state."""
-    facts = Facts()
-    reader_of = _READERS.get
-    for own in notes.values():
-        startup: NodeNote | None = None
-        cut: NodeNote | None = None
-        for note in own:
-            if cut is not None:
-                _cut(cut, note, facts)
-            cut = note if note.kind == "truncated" else None
-            reader = reader_of(note.kind)
-            if reader is None:
-                if note.kind == "started":
-                    startup = note
-                continue
-            try:
-                reader(note, note.fields, startup, facts)
-            except MalformedNoteError:
-                facts.malformed.append(note)
+    facts = Facts(notes, logs={node: Spans() for node in notes})
+    for node in notes:
+        _NodeReader(facts, node).read_all()
     return facts
 
 
-def _role(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, facts: Facts) -> None:
-    role = fields.get("role")
-    if not isinstance(role, str):
-        raise MalformedNoteError
-    if role == "leader":
-        facts.leaderships.append(Leadership(_number(fields, "term"), startup, note))
+class _NodeReader:
+    """Adds the facts of one node's notes. Each `read_` method takes one kind, and raises for a bad note."""
 
+    def __init__(self, facts: Facts, node: str) -> None:
+        self.facts = facts
+        self.node = node
+        self.log = facts.logs[node]
+        self.startup: NodeNote | None = None
+        self.truncation: LogSpan | None = None
 
-def _elected(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, facts: Facts) -> None:
-    term = _number(fields, "term")
-    last = _number(fields, "last")
-    digest = None if last == 0 else _digest(fields.get("digest"))
-    facts.elections.append(Election(term, last, digest, note))
-    facts.leaderships.append(Leadership(term, startup, note))
+    def read_all(self) -> None:
+        readers = {
+            "started": self.read_started,
+            "role": self.read_role,
+            "elected": self.read_elected,
+            "voted": self.read_voted,
+            "appended": self.read_appended,
+            "recovered": self.read_recovered,
+            "truncated": self.read_truncated,
+            "committed": self.read_committed,
+            "applied": self.read_applied,
+            "snapshot-taken": self.read_snapshot,
+            "snapshot-installed": self.read_installed,
+            UNREADABLE: self.read_unreadable,
+        }
+        for position, note in enumerate(self.facts.notes[self.node]):
+            if self.truncation is not None:
+                # It counts unless this next note shows replacement entries or a restart.
+                if note.kind not in ("appended", "started"):
+                    self.log.append(self.truncation._replace(then=(self.node, position)))
+                self.truncation = None
+            if read := readers.get(note.kind):
+                try:
+                    read(note, (self.node, position))
+                except MalformedNoteError:
+                    self.facts.malformed.append((self.node, position))
 
+    def read_started(self, note: NodeNote, _: Place) -> None:
+        self.startup = note
 
-def _voted(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    candidate = fields.get("for")
-    if not isinstance(candidate, str):
-        raise MalformedNoteError
-    facts.votes.append(Vote(_number(fields, "term"), candidate, note))
-
-
-def _appended(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    _hold(_span(note, fields), facts)
-
-
-def _recovered(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    span = _span(note, fields)
-    if span.first > 1:
-        snapshot = fields.get("snapshot")
-        if not isinstance(snapshot, Mapping) or span.before is None:
+    def read_role(self, note: NodeNote, _: Place) -> None:
+        role = note.fields.get("role")
+        if not isinstance(role, str):
             raise MalformedNoteError
-        if _number(snapshot, "index") != span.first - 1:
+        if role == "leader":
+            self.facts.leaderships.append(Leadership(_number(note.fields, "term"), self.startup, note))
+
+    def read_elected(self, note: NodeNote, _: Place) -> None:
+        term = _number(note.fields, "term")
+        last = _number(note.fields, "last")
+        digest = None if last == 0 else _digest(note.fields.get("digest"))
+        self.facts.elections.append(Election(term, last, digest, note))
+        self.facts.leaderships.append(Leadership(term, self.startup, note))
+
+    def read_voted(self, note: NodeNote, _: Place) -> None:
+        candidate = note.fields.get("for")
+        if not isinstance(candidate, str):
             raise MalformedNoteError
-        _compact(span.first - 1, _number(snapshot, "term"), span.before, note, facts)
-    _hold(span, facts)
+        self.facts.votes.append(Vote(_number(note.fields, "term"), candidate, note))
+
+    def read_appended(self, note: NodeNote, place: Place) -> None:
+        self.add_span(_span(note.fields, place))
+
+    def read_recovered(self, note: NodeNote, place: Place) -> None:
+        span = _span(note.fields, place)
+        if span.first > 1:
+            snapshot = note.fields.get("snapshot")
+            if not isinstance(snapshot, Mapping) or span.before is None:
+                raise MalformedNoteError
+            if _number(snapshot, "index") != span.first - 1:
+                raise MalformedNoteError
+            self.add_snapshot(span.first - 1, _number(snapshot, "term"), span.before, place)
+        self.add_span(span)
+
+    def read_truncated(self, note: NodeNote, place: Place) -> None:
+        if first := _number(note.fields, "from"):
+            self.truncation = LogSpan(first, (), None, place)
+
+    def read_committed(self, note: NodeNote, place: Place) -> None:
+        fields = note.fields
+        index = _number(fields, "index")
+        _number(fields, "term")
+        self.facts.commits.add(index, _digest(fields.get("digest")), _number(fields, "in_term"), place)
+
+    def read_applied(self, note: NodeNote, place: Place) -> None:
+        first = _number(note.fields, "first")
+        digests = _list(note.fields, "digests")
+        for digest in digests:
+            _digest(digest)
+        add = self.facts.states.add
+        for index, digest in enumerate(digests, first):
+            add(index, index, digest, place)
+
+    def read_snapshot(self, note: NodeNote, place: Place) -> None:
+        index = _number(note.fields, "index")
+        term = _number(note.fields, "term")
+        self.add_snapshot(index, term, _digest(note.fields.get("digest")), place)
+
+    def read_installed(self, note: NodeNote, place: Place) -> None:
+        last = _number(note.fields, "last")
+        self.read_snapshot(note, place)
+        self.log.append(LogSpan(last + 1, (), None, place))
+
+    def read_unreadable(self, _: NodeNote, __: Place) -> None:
+        raise MalformedNoteError
+
+    def add_span(self, span: LogSpan) -> None:
+        """Record that the log held these entries."""
+        add = self.facts.entries.add
+        for index, (term, digest) in enumerate(span.entries, span.first):
+            add(index, (index, term), digest, span.place)
+        self.log.append(span)
+
+    def add_snapshot(self, index: int, term: int, digest: Digest, place: Place) -> None:
+        """Record that the state machine has the prefix up to the entry of an index and a term."""
+        self.facts.entries.add(index, (index, term), digest, place)
+        self.facts.states.add(index, index, digest, place)
+        self.facts.snapshots.append(place)
 
 
-def _committed(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    index = _number(fields, "index")
-    _term = _number(fields, "term")
-    digest = _digest(fields.get("digest"))
-    in_term = _number(fields, "in_term")
-    facts.commits.append(Commit(index, digest, in_term, note))
-
-
-def _applied(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    first = _number(fields, "first")
-    digests = _list(fields, "digests")
-    for digest in digests:
-        _digest(digest)
-    add = facts.states.add
-    for index, digest in enumerate(digests, first):
-        add(index, digest, note)
-
-
-def _snapshot(note: NodeNote, fields: Mapping[str, Any], _: NodeNote | None, facts: Facts) -> None:
-    index = _number(fields, "index")
-    term = _number(fields, "term")
-    digest = _digest(fields.get("digest"))
-    _compact(index, term, digest, note, facts)
-
-
-def _installed(note: NodeNote, fields: Mapping[str, Any], startup: NodeNote | None, facts: Facts) -> None:
-    last = _number(fields, "last")
-    _snapshot(note, fields, startup, facts)
-    facts.logs.setdefault(note.node, []).append(LogSpan(last + 1, (), None, note))
-
-
-def _truncated(_: NodeNote, fields: Mapping[str, Any], __: NodeNote | None, ___: Facts) -> None:
-    _number(fields, "from")
-
-
-def _unreadable(_: NodeNote, __: Mapping[str, Any], ___: NodeNote | None, ____: Facts) -> None:
-    raise MalformedNoteError
-
-
-_READERS: dict[str, Callable[[NodeNote, Mapping[str, Any], NodeNote | None, Facts], None]] = {
-    "role": _role,
-    "elected": _elected,
-    "appended": _appended,
-    "recovered": _recovered,
-    "committed": _committed,
-    "applied": _applied,
-    "snapshot-taken": _snapshot,
-    "snapshot-installed": _installed,
-    "truncated": _truncated,
-    "voted": _voted,
-    UNREADABLE: _unreadable,
-}
-"""Each adds the facts of one note, given its fields and its incarnation's `started` note, or raises."""
-
-
-def _cut(note: NodeNote, then: NodeNote, facts: Facts) -> None:
-    """Record a truncation, unless the next note shows replacement entries or a restart."""
-    first = note.fields.get("from")
-    if then.kind not in ("appended", "started") and type(first) is int and first > 0:
-        facts.logs.setdefault(note.node, []).append(LogSpan(first, (), None, note, then))
-
-
-def _hold(span: LogSpan, facts: Facts) -> None:
-    """A log held these entries."""
-    note = span.note
-    add = facts.entries.add
-    for index, (term, digest) in enumerate(span.entries, span.first):
-        add((index, term), digest, note)
-    facts.logs.setdefault(note.node, []).append(span)
-
-
-def _compact(index: int, term: int, digest: Digest, note: NodeNote, facts: Facts) -> None:
-    """A state machine has the prefix up to the entry of an index and a term, from a snapshot."""
-    facts.entries.add((index, term), digest, note)
-    facts.states.add(index, digest, note)
-    facts.snapshots.append(note)
-
-
-def _span(note: NodeNote, fields: Mapping[str, Any]) -> LogSpan:
+def _span(fields: Mapping[str, Any], place: Place) -> LogSpan:
     first = _number(fields, "first")
     entries = _list(fields, "entries")
     before = fields.get("previous")
@@ -219,7 +209,7 @@ def _span(note: NodeNote, fields: Mapping[str, Any]) -> LogSpan:
         if not isinstance(pair, (list, tuple)) or len(pair) != 2 or type(pair[0]) is not int:
             raise MalformedNoteError
         _digest(pair[1])
-    return LogSpan(first, entries, before, note)
+    return LogSpan(first, entries, before, place, None, fields.get("new_disk") is True)
 
 
 def _number(fields: Mapping[str, Any], name: str) -> int:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from itertools import chain
 from typing import TYPE_CHECKING
+
+from splitbrain.systems.promise import all_of_kind, of_kind
 
 from ...backends.capabilities import OWN_CLIENT, can
 from ...backends.events import RESTARTED
@@ -28,17 +29,16 @@ MAX_HINTS = 8
 
 def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     """Return hints for the system's author: unhandled messages, and why no operation succeeded."""
-    every = list(chain(*notes.values()))
     hints = [
         f"{note.node} dropped {note.fields['message']!r} from {note.fields['src']}: {note.fields['why']}."
-        for note in every
-        if note.kind == "dropped" and note.fields.keys() >= {"message", "src", "why"}  # not a server's event
+        for note in all_of_kind(notes, "dropped")
+        if note.fields.keys() >= {"message", "src", "why"}  # not a server's event
     ]
     for kind, hint in (
         (GAVE_UP, "{} refused to run on its damaged disk ({}) and stayed down."),
         (LEFT, "{} exited after its removal from the cluster ({}); this is not a violation."),
     ):
-        hints += [hint.format(note.node, note.fields.get("status")) for note in every if note.kind == kind]
+        hints += [hint.format(note.node, note.fields.get("status")) for note in all_of_kind(notes, kind)]
     hints += _restarts(notes)
     hints += nothing_succeeded(history)
     return list(dict.fromkeys(hints))[:MAX_HINTS]
@@ -46,9 +46,7 @@ def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote
 
 def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     """Count the exits that restart policies covered."""
-    exits = {
-        node: [note.fields for note in of_node if note.kind == RESTARTED] for node, of_node in notes.items()
-    }
+    exits = {node: [note.fields for note in of_kind(of_node, RESTARTED)] for node, of_node in notes.items()}
     return [
         f"{node} exited by itself {'once' if len(of_node) == 1 else f'{len(of_node):,} times'}, and its "
         "restart policy started it again. The last exit: "

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.protocols.assertions import coverage_of
+from splitbrain.systems.promise import of_kind
 
 from ...agent.servers.events import BAD_EVENT
 
@@ -20,7 +21,7 @@ def remarks_on_events(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     """Return a sentence for each node that wrote bad lines, and one on the assertions not covered."""
     remarks = []
     for node, own in notes.items():
-        if bad := [note.fields for note in own if note.kind == BAD_EVENT]:
+        if bad := [note.fields for note in of_kind(own, BAD_EVENT)]:
             count = f"{len(bad):,} lines of its events were" if len(bad) > 1 else "A line of its events was"
             remarks.append(f"{node}: {count} left out; {bad[0].get('why')}: {bad[0].get('text')!r}.")
     return [*remarks, *filter(None, [not_covered(coverage_of(notes))])]

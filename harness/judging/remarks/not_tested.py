@@ -7,6 +7,8 @@ from collections import defaultdict
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.promise import of_kind
+
 from ...faults.claims import WEATHER, implied_weather
 from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
@@ -112,7 +114,9 @@ def leader_changes(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> int
         claims: dict[tuple[str, str], list[tuple[int, str]]] = defaultdict(list)
         for node, node_notes in notes.items():
             claims[groups[node]] += [
-                (note.time, node) for note in node_notes if leader.matches(note.kind, note.fields)
+                (note.time, node)
+                for note in of_kind(node_notes, leader.kind)
+                if leader.matches(note.kind, note.fields)
             ]
         changes += sum(
             before != after

@@ -20,6 +20,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
+from splitbrain.systems.promise import all_of_kind
 
 from ... import parts
 from ...backends.capabilities import STEPS, can
@@ -115,7 +116,7 @@ def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gat
     for pattern in system.progress:
         title = " ".join([pattern.kind, *(f"{name}={value!r}" for name, value in pattern.where.items())])
         seen[title] = sum(
-            pattern.matches(note.kind, note.fields) for node_notes in notes.values() for note in node_notes
+            pattern.matches(note.kind, note.fields) for note in all_of_kind(notes, pattern.kind)
         )
     return Gate("protocol-moved", all(seen.values()), seen)
 

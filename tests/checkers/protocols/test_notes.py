@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-from splitbrain.checkers.protocols.notes import load_notes
+import json
+import tracemalloc
+
+import pytest
+
+from splitbrain.checkers.protocols.notes import NoteFile, count_kinds, load_notes, read_notes
 from splitbrain.checkers.protocols.raft.check import RaftSafety
+from splitbrain.systems.promise import of_kind
 
 
 def write(path, text):
@@ -57,9 +63,63 @@ def test_a_directory_without_nodes_has_no_notes(tmp_path):
     assert load_notes(tmp_path) == {}
 
 
-def test_fields_are_shared_only_if_they_are_written_alike(tmp_path):
-    for node, value in (("n1", b"1"), ("n2", b"1"), ("n3", b"true"), ("n4", b"NaN")):
+def test_values_keep_their_types(tmp_path):
+    for node, value in (("n1", b"1"), ("n2", b"true"), ("n3", b"NaN")):
         write(tmp_path / f"nodes/{node}/notes.jsonl", b'{"time":5,"kind":"a","fields":{"v":%s}}\n' % value)
-    fields = [note.fields for (note,) in load_notes(tmp_path).values()]
-    assert fields[0] is fields[1]
-    assert [repr(of_node["v"]) for of_node in fields] == ["1", "1", "True", "nan"]
+    assert [repr(note.fields["v"]) for (note,) in load_notes(tmp_path).values()] == ["1", "True", "nan"]
+
+
+def test_notes_that_stay_in_their_file_are_the_same_as_those_in_a_list(tmp_path):
+    lines = [b'{"time":%d,"kind":"%c","fields":{"v":%d}}\n' % (n, b"abc"[n % 3], n) for n in range(60_000)]
+    lines[30_000] = b"nonsense\n"
+    path = tmp_path / "nodes/n1/notes.jsonl"
+    write(path, b"".join(lines) + b'{"time": 6, "ki')
+    streamed = load_notes(tmp_path, origin=7)["n1"]
+    listed = read_notes("n1", path, origin=7)
+    assert isinstance(streamed, NoteFile)
+    assert list(streamed) == listed
+    assert (len(streamed), streamed[-1], streamed[29_990:30_010]) == (
+        60_000,
+        listed[-1],
+        listed[29_990:30_010],
+    )
+    assert list(of_kind(streamed, "c", "unreadable")) == list(of_kind(listed, "c", "unreadable"))
+    assert count_kinds({"n1": streamed}) == count_kinds({"n1": listed})
+
+
+def raft_notes(entries, other_digest_at=None):
+    """Yield the lines of a server that stores, commits and applies one entry after the other."""
+    for index in range(1, entries + 1):
+        digest = "other" if index == other_digest_at else f"{index:016x}"
+        for kind, fields in (
+            ("appended", {"first": index, "entries": [[1, digest]], "previous": f"{index - 1:016x}"}),
+            ("committed", {"index": index, "term": 1, "digest": digest, "in_term": 1}),
+            ("applied", {"first": index, "digests": [digest], "term": 1}),
+        ):
+            yield json.dumps({"time": index, "kind": kind, "fields": fields}).encode() + b"\n"
+
+
+def test_a_contradiction_of_an_entry_whose_page_was_packed_long_ago_is_found(tmp_path):
+    elected = b'{"time":0,"kind":"elected","fields":{"term":2,"last":2,"digest":"%016x"}}\n' % 2
+    write(tmp_path / "nodes/n1/notes.jsonl", b"".join(raft_notes(8_000)))
+    write(tmp_path / "nodes/n2/notes.jsonl", b"".join(raft_notes(3, other_digest_at=3)) + elected)
+    result = RaftSafety().decide(load_notes(tmp_path))
+    assert [violation.kind for violation in result.violations] == ["LM", "LC", "SMS"]
+    assert [(note["node"], note["line"]) for note in result.violations[0].evidence["notes"]] == [
+        ("n1", 6),
+        ("n2", 6),
+    ]
+
+
+@pytest.mark.slow
+def test_checking_raft_needs_little_memory_for_each_further_entry(tmp_path):
+    def peak(entries):
+        write(tmp_path / "nodes/n1/notes.jsonl", b"".join(raft_notes(entries)))
+        tracemalloc.start()
+        try:
+            assert RaftSafety().decide(load_notes(tmp_path)).valid is True
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
+
+    assert (peak(24_000) - peak(8_000)) / 16_000 < 200

@@ -1,0 +1,55 @@
+"""A table with something for each index of a log, which keeps only a few pages of it as objects.
+
+A node's notes go through its log in order, so only the pages around one index are in use at a time. The
+others are compressed, to about a twentieth. They can't be dropped: a node that was down for an hour may come
+back and contradict an old entry.
+"""
+
+from __future__ import annotations
+
+import pickle
+import zlib
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
+
+PAGE_SIZE = 1024
+MAX_OPEN_PAGES = 4
+
+
+class Pages(Generic[Key, Value]):
+    """Dictionaries, each for a range of indices. One is valid only until another page is asked for."""
+
+    def __init__(self) -> None:
+        self._open: dict[int, dict[Key, Value]] = {}
+        self._packed: dict[int, bytes] = {}
+
+    def __bool__(self) -> bool:
+        return bool(self._open)
+
+    def at(self, index: int) -> dict[Key, Value]:
+        """Return the page of an index, to be read or changed."""
+        number = index // PAGE_SIZE
+        page = self._open.get(number)
+        return self._open_page(number) if page is None else page
+
+    def starting_at(self, index: int = 0) -> Iterator[dict[Key, Value]]:
+        """Yield the page of an index and all later ones, in order."""
+        for number in sorted({*self._open, *self._packed}):
+            if number >= index // PAGE_SIZE:
+                yield self.at(number * PAGE_SIZE)
+
+    def _open_page(self, number: int) -> dict[Key, Value]:
+        if len(self._open) >= MAX_OPEN_PAGES:
+            oldest = next(iter(self._open))
+            self._packed[oldest] = zlib.compress(pickle.dumps(self._open.pop(oldest)), level=1)
+        packed = self._packed.pop(number, None)
+        page: dict[Key, Value] = {}
+        if packed is not None:
+            page = pickle.loads(zlib.decompress(packed))  # noqa: S301  packed just above
+        self._open[number] = page
+        return page
