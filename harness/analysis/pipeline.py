@@ -144,11 +144,13 @@ def check_source(
     with nullcontext() if watch is None else watch(history.source, budget):
         # A run records how its history is read, so no other interpretation is tried.
         verdict = _check_history(history, options, budget, of_run=path is not None and is_run(path.parent))
-        if verdict.valid is True and options.stated((*READING, "initial", "initial_values")):
-            from .interpretations.explained_away import explained_away
+        if verdict.valid != "unknown" and options.stated((*READING, "initial", "initial_values")):
+            from .interpretations.explained_away import options_that_decide
 
-            remarks = explained_away(verdict.checks[0], as_read, options, budget, case_of)
-            verdict = replace(verdict, remarks=(*remarks, *verdict.remarks))
+            remarks = options_that_decide(verdict.checks[0], as_read, options, budget, case_of)
+            # Below a violation, only the last remarks are shown.
+            in_order = (*remarks, *verdict.remarks) if verdict.valid else (*verdict.remarks, *remarks)
+            verdict = replace(verdict, remarks=in_order)
     return verdict if path is None else replace(verdict, file=str(path))
 
 

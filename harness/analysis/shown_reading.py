@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from splitbrain.histories import HistoryError
 from splitbrain.histories.dialects.quoting import as_json
 from splitbrain.histories.dialects.reading_file import format_reading
+from splitbrain.histories.errors import DroppedResults
 from splitbrain.histories.history import OK
 
 from ..errors import UsageError
@@ -35,11 +36,20 @@ def shown_reading(path: Path, options: CheckOptions) -> tuple[str, HistoryError 
     if is_run(path):
         raise UsageError(f"{path} is a run, which records how it is read.")
     log = load_log(path, with_remembered(path, options))
-    heading = f"How {path} is read. Correct what is wrong, and pass this file to --reading."
     try:
-        return format_reading(log, [heading, *_example(log, log.history())]), None
+        return reading_text(log, log.history(), path), None
     except HistoryError as error:
-        return format_reading(log, [heading]), error
+        return reading_text(log, None, path), error
+
+
+def reading_text(log: Log, history: History | None, path: Path) -> str:
+    """Return the reading of the log in a file. `history` is None if it can't be read that way."""
+    heading = f"How {path} is read. Correct what is wrong, and pass this file to --reading."
+    if history is None:
+        return format_reading(log, [heading])
+    dropped = [note.function for note in history.notes if isinstance(note, DroppedResults)]
+    asking = log.asking_also(log.questions_about_results(dropped))
+    return format_reading(asking, [heading, *_example(log, history)])
 
 
 def _example(log: Log, history: History) -> list[str]:

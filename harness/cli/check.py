@@ -154,6 +154,10 @@ def answer(
         written.refuse_mistakes([path])
         with showing_steps() if path.is_dir() else nullcontext():
             verdict = written.named_in(check_source(path, asked, telling))
+        if any(result.offers for result in verdict.checks):
+            from ..analysis.asking_by_file import ask_by_file
+
+            verdict = ask_by_file(verdict, path)
         emit(show(verdict))
         write_files(written, verdict, path)
     except (UsageError, HistoryError) as error:

@@ -28,6 +28,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
 
     .edn is Jepsen's format, for Knossos and Elle. .json is for Porcupine. .jsonl is splitbrain's own.
     """
+    from ..analysis.asking_by_file import question_with_file
     from ..analysis.converting import question_before_converting, what_is_left_out
     from ..report.text import terminal_width
     from ..report.verdict import headline
@@ -44,6 +45,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         raise UsageError(str(error)) from error
     if question := question_before_converting(history, asked):
         text, offers = question
+        text = question_with_file(text, offers, history, file)
         verdict = {
             "valid": "unknown",
             "reason": f"{out} was not written. {text}",

@@ -17,6 +17,7 @@ disagreement is the very bug that we look for. It may only order the offers, or 
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
     leftovers.py       4. the fields and errors that are still unexplained, and withhold the verdict
     rivals.py             and the fields that fit a role as well as the one that got it
+    log_levels.py         and the levels, such as ERROR, that may be outcomes
     skipped.py         5. the same for the records that were taken for no operations
     questions.py       the options that are offered for an unexplained field
     stated.py          what the user has stated, and the log lacks

@@ -12,7 +12,7 @@ from .further_fields import is_note
 from .reading import ANY, MEANINGS, Question, Reading
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from ..readers.names import Names
     from .records import Table
@@ -76,6 +76,8 @@ class Guess:
         self.notes: set[str] = set()
         """The further fields of a native log, to which no guess gives a role."""
         self._settled: dict[tuple[str, str], list[str]] = {}
+        self.previous_by_function = list(self._by_function(names.fields.get("previous", "")))
+        """The function and the field of each `--map previous=FUNCTION:FIELD`."""
         self.mapped = {
             mapped_role: self._resolved(mapped_role, theirs) for mapped_role, theirs in names.fields.items()
         }
@@ -103,6 +105,7 @@ class Guess:
                 if kind in OF_WRITES[role]
                 for path in paths
             ]
+            stated += [(path, "previous") for named, path in self.previous_by_function if named == function]
             names = (name.partition(":") for name in self.names.ignored)
             stated += [
                 (path, "none")
@@ -152,9 +155,22 @@ class Guess:
                 by_function.setdefault(renamed[word], by_function.pop(word))
         return deepcopy(self.reading)
 
+    def _names_in(self, theirs: str) -> list[str]:
+        return [theirs] if self.table.called(theirs) else list(filter(None, theirs.split("+")))
+
+    def _is_for_one_function(self, name: str) -> bool:
+        return ":" in name and not self.table.called(name)
+
+    def _by_function(self, theirs: str) -> Iterator[tuple[str, str]]:
+        for name in filter(self._is_for_one_function, self._names_in(theirs)):
+            function, _, field = name.partition(":")
+            yield from ((function, path) for path in self._resolved("result", field))
+
     def _resolved(self, role: str, theirs: str) -> list[str]:
         paths = []
-        for name in [theirs] if self.table.called(theirs) else filter(None, theirs.split("+")):
+        for name in self._names_in(theirs):
+            if role == "previous" and self._is_for_one_function(name):
+                continue
             avoided = "request" if role in OF_ANSWERS else "answer"
             found = sorted(self.table.called(name), key=lambda path: vocabulary.side(path) == avoided)
             if not found and role not in OPTIONAL:

@@ -30,6 +30,7 @@ from . import vocabulary
 from .guess_flags import NO, YES
 from .guess_results import written_values
 from .guess_times import NUMBER
+from .log_levels import questions_about_levels
 from .questions import (
     alternative_for,
     ask_for_token,
@@ -37,6 +38,7 @@ from .questions import (
     ignoring,
     is_named_like_outcome,
     offers,
+    questions_about_empty_previous,
     refusal_of,
 )
 from .reading import ANY, SKIP, Alternative, Choice, Question
@@ -72,6 +74,8 @@ def ask_about_leftovers(guess: Guess) -> None:
     leftovers = _Leftovers(guess)
     if not (guess.is_native or ANY in guess.names.ignored):
         _ask_about_unexplained(guess, leftovers)
+        guess.questions += leftovers.alarming_levels()
+    guess.questions += questions_about_empty_previous(guess)
     guess.questions += leftovers.possible_refusals()
     if guess.is_native:
         guess.questions += [*leftovers.unread_flags(), *_contradictions(guess)]
@@ -352,6 +356,10 @@ class _Leftovers:
         ]
         answers = (*suspected, *offers(guess, path, functions, calls, self._words_of_found_values(path)))
         return Question(path, ignoring(guess, path, functions), answers, is_required=True)
+
+    def alarming_levels(self) -> Iterator[Question]:
+        """Yield a question for each level of a line that may be an outcome."""
+        return questions_about_levels(self._guess, self._answered)
 
     def flags_of_comparisons(self) -> Iterator[Question]:
         """Yield a question for each flag of a cas alone whose two values are read alike."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +15,7 @@ from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
+from .log_levels import read_calm_levels_as_success
 from .reading import ANY
 from .records import LogRecord, Table
 from .rivals import ask_about_rivals
@@ -58,6 +60,7 @@ class Log:
         if not guess.problems:
             guess_values(guess)
             guess_outcomes(guess)
+            read_calm_levels_as_success(guess)
             guess.apply_options_by_function()
             ask_about_rivals(guess)
             ask_about_leftovers(guess)
@@ -97,9 +100,28 @@ class Log:
         """Return the functions whose records have a field, or have a word in it."""
         return self._guess.functions_with(path, word)
 
+    def samples(self, path: str, most: int) -> dict[str, list[Any]]:
+        """Return the first different values of a field, for each function that has it."""
+        guess = self._guess
+        by_function = {}
+        for function, calls in guess.calls.items():
+            values: list[Any] = []
+            for value in (*guess.answered(path, calls), *guess.asked(path, calls)):
+                if len(values) < most and value is not None and value not in values:
+                    values.append(value)
+            if values:
+                by_function[function] = values
+        return by_function
+
     def questions_about_results(self, dropped: Collection[str]) -> list[Question]:
         """Return the questions about the unchecked results of some functions, named as models name them."""
         return [] if self.is_native else self._still_open(ask_about_results(self._guess, dropped))
+
+    def asking_also(self, questions: Sequence[Question]) -> Log:
+        """Return the same log with further open questions."""
+        log = copy(self)
+        log.questions = [*self.questions, *questions]
+        return log
 
     def unused_options(self) -> list[tuple[Choice, str]]:
         """Return the pairs of `--map` and `--rename` that can have no effect, each with the reason."""

@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from . import vocabulary
+from .guess import OF_WRITES
 from .guess_flags import NO, YES
 from .guess_outcomes import MAX_STATUSES
 from .guess_results import written_values
@@ -79,9 +80,42 @@ def _as_total(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alt
     for function in functions:
         types = {type(answer) for answer in guess.answered(path, guess.calls[function]) if answer is not None}
         if vocabulary.kind_of(function) == "add" and types == {int}:
-            for when, role in (("after", "total"), ("before", "previous")):
-                words = f"{name} is the total {when} {vocabulary.with_article(function)}"
-                yield Alternative(words, Choice(fields=((role, name),)))
+            addition = vocabulary.with_article(function)
+            yield Alternative(f"{name} is the total after {addition}", Choice(fields=(("total", name),)))
+            yield Alternative(f"{name} is the total before {addition}", _as_previous(guess, path, function))
+
+
+def _as_previous(guess: Guess, path: str, function: str) -> Choice:
+    """Return the option that makes a field the previous value of one function, and of no other."""
+    name = guess.table.short_name(path)
+    is_shared = _writes_that_answer_with(guess, path) != [function]
+    return Choice(fields=(("previous", f"{function}:{name}" if is_shared else name),))
+
+
+def _writes_that_answer_with(guess: Guess, path: str) -> list[str]:
+    return [
+        function
+        for function, calls in guess.calls.items()
+        if vocabulary.kind_of(function) in OF_WRITES["previous"]
+        and any(answer is not None for answer in guess.answered(path, calls))
+    ]
+
+
+def questions_about_empty_previous(guess: Guess) -> Iterator[Question]:
+    """Yield a question for each function that never fills the field of `--map previous`, as others do.
+
+    Go logs the zero value of a field that a function doesn't use.
+    """
+    for path in guess.mapped_in_writes.get("previous", ()):
+        name = guess.table.short_name(path)
+        functions = _writes_that_answer_with(guess, path)
+        empty = [function for function in functions if not any(guess.answered(path, guess.calls[function]))]
+        for function in empty:
+            is_open = guess.reading.role(path, function) in ("previous", "exchange")
+            if is_open and empty != functions and (function, path) not in guess.previous_by_function:
+                words = f"{name} is not the value that {vocabulary.with_article(function)} found"
+                unused = Alternative(words, Choice(ignored=(f"{function}:{name}",)), only_excuses=True)
+                yield Question(path, _as_previous(guess, path, function), (unused,))
 
 
 def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
@@ -105,7 +139,7 @@ def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Itera
             yield as_role(guess, path, "result", function)._replace(is_unlikely=is_unlikely)
         elif kind in ("write", "delete", "cas"):
             words = f"{name} is the value that {vocabulary.with_article(function)} found"
-            yield Alternative(words, Choice(fields=(("previous", name),)), is_unlikely=is_unlikely)
+            yield Alternative(words, _as_previous(guess, path, function), is_unlikely=is_unlikely)
 
 
 def _is_named_like_no_value(path: str) -> bool:
@@ -211,7 +245,10 @@ def alternative_for(
     if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):
         choice = Choice(fields=(("applied", name),))
     subject = vocabulary.with_article(" or ".join(functions))
-    return Alternative(f"{subject} {having} {PREDICATES[meaning]}", choice, only_excuses=meaning == "info")
+    predicate = PREDICATES[meaning]
+    if meaning == "fail" and all(vocabulary.kind_of(function) == "delete" for function in functions):
+        predicate = f"{PREDICATES['absent']} or {predicate}"
+    return Alternative(f"{subject} {having} {predicate}", choice, only_excuses=meaning == "info")
 
 
 def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:

@@ -28,7 +28,7 @@ options that are their short forms:
     compared              what a cas found; it matched if that is what it expected
     result                what was returned; `value` is both argument and result (`--map result=F`)
     previous              the value that a write replaced, or that a delete or a cas found; of an increment,
-                          the total before it (`--map previous=F`)
+                          the total before it (`--map previous=F`, or `previous=FUNCTION:F`)
     total                 the total after an increment (`--map total=F`)
     exchange              the argument in an invocation, and the previous value in its completion
                           (`--map previous=F`)
@@ -71,7 +71,8 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import printable
 from ..readers.times import UNITS
-from .reading import ANY, MEANINGS, ROLES, SKIP, Reading
+from .guess import ROLES_OF_OPTIONS
+from .reading import ANY, MEANINGS, ROLES, SKIP, Choice, Reading
 from .records import word_of
 
 if TYPE_CHECKING:
@@ -84,6 +85,16 @@ SECTIONS = ("version", "fields", "functions", "outcomes", "units")
 MAX_WORDS = 12
 """If a field has more words, those that mean `error` are printed as one line."""
 WIDTH = 108
+MAX_SAMPLES, MAX_SAMPLE_CHARS = 4, 40
+ROLES_OF_OTHER_OPTIONS = {
+    "type": "event",
+    "value": "argument",
+    **dict.fromkeys(("applied", "found", "unknown"), "outcome"),
+}
+HOW_TO_CONFIRM = (
+    "The fields below are open. The last line of each says how it was read. Correct that line if it is "
+    "wrong, and remove its first # to confirm it. Do the same with the field's lines under [outcomes]."
+)
 
 
 def parse_reading(text: str) -> Reading:
@@ -165,6 +176,7 @@ def _fields(log: Log) -> Iterator[str]:
         for path in reading.roles
         if reading.role(path) not in ("function", "function-event", "event", "none")
     ]
+    open_fields = []
     for path in table.paths:
         roles = reading.roles.get(path)
         if not roles and (
@@ -173,16 +185,46 @@ def _fields(log: Log) -> Iterator[str]:
             continue
         having = log.functions_with(path)
         role_by_function = {function: reading.role(path, function) or "none" for function in having}
-        doubts = [
-            each.words
-            for question in log.questions
-            if question.path == path
-            for each in question.alternatives
-        ]
-        doubt = printable(doubts[0]) if doubts else "it bears on the verdict"
-        comment = f"  # open: perhaps {doubt}; this line says no" if _mark(log, path) else ""
+        assumed = [name for asked in log.questions if asked.path == path for name in asked.assumed.ignored]
+        for function in having:
+            is_unchecked = f"{function}:{table.short_name(path)}" in assumed
+            if is_unchecked and role_by_function[function] == "result":
+                role_by_function[function] = "none"
         value = _value(roles if roles and ANY in roles else role_by_function or {ANY: "none"})
-        yield f"{_mark(log, path)}{_key(path)} = {value}{comment}"
+        if _mark(log, path):
+            open_fields += ["", *_describe_open_field(log, path), f"# {_key(path)} = {value}  # open"]
+        else:
+            yield f"{_key(path)} = {value}"
+    if open_fields:
+        yield from ["", *_comment(HOW_TO_CONFIRM), *open_fields]
+
+
+def _describe_open_field(log: Log, path: str) -> Iterator[str]:
+    """Yield comments with some values of a field in each function, and with what else it may mean."""
+    yield f"## {printable(path)} holds"
+    for function, values in log.samples(path, MAX_SAMPLES + 1).items():
+        shown = [_sample(value) for value in values[:MAX_SAMPLES]] + ["..."] * (len(values) > MAX_SAMPLES)
+        yield printable(f"##   in {function}: {', '.join(shown)}")
+    answers = [answer for asked in log.questions if asked.path == path for answer in asked.alternatives]
+    for answer in dict.fromkeys(answers):
+        yield printable(f"## If {answer.words}: {_edit(answer.choice)}.")
+
+
+def _sample(value: object) -> str:
+    text = json.dumps(value, ensure_ascii=False, default=str)
+    return text if len(text) <= MAX_SAMPLE_CHARS else f"{text[:MAX_SAMPLE_CHARS]}..."
+
+
+def _edit(choice: Choice) -> str:
+    """Say which word of this file does what an option would."""
+    if choice.fields:
+        option = choice.fields[-1][0]
+        role = ROLES_OF_OPTIONS.get(option, ROLES_OF_OTHER_OPTIONS.get(option, option))
+        return f'the role "{role}"'
+    if choice.words:
+        meaning = choice.words[0][1]
+        return f'the meaning "{meaning}" under [outcomes]' if meaning in MEANINGS else f'the name "{meaning}"'
+    return 'the role "none"'
 
 
 def _mark(log: Log, path: str) -> str:

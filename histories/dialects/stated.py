@@ -29,7 +29,10 @@ def account_for_stated(guess: Guess) -> None:
     renamed_fields = [name for spelling in guess.names.words for name in spelling.split(":")[:-1]]
     by_source = {
         "the reading": lacking,
-        "--map": _misspelt_fields(guess, [guess.names.fields.get(role, "") for role in OPTIONAL]),
+        "--map": [
+            *_misspelt_fields(guess, [guess.names.fields.get(role, "") for role in OPTIONAL]),
+            *(function for function, _ in guess.previous_by_function if function not in guess.calls),
+        ],
         "--rename": [*_misspelt_renamings(guess), *_misspelt_fields(guess, renamed_fields)],
         "--ignore": _misspelt_fields(guess, [name.rpartition(":")[2] for name in guess.names.ignored]),
     }

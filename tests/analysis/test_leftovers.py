@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 
 import pytest
 
@@ -139,7 +140,7 @@ def exchanges(third):
 
 @pytest.mark.parametrize(("third", "valid"), [("b", True), ("a", False)])
 def test_the_value_that_a_write_replaced_is_asked_about_and_checked(third, valid):
-    assert "--map previous=returned" in splitbrain.check(exchanges(third)).reason
+    assert "--map previous=put:returned" in splitbrain.check(exchanges(third)).reason
     verdict = splitbrain.check(exchanges(third), map={"previous": "returned"})
     assert verdict.valid is valid
     assert splitbrain.verify(json.loads(json.dumps(verdict.certificate)), exchanges(third)).holds is True
@@ -187,7 +188,7 @@ def test_a_cas_that_swapped_although_it_found_another_value_is_no_pass():
 def test_the_total_of_an_increment_is_asked_about_and_checked(role, answers, valid):
     changes = zip(("incr", "incr", "decr"), answers, strict=True)
     lines = rows(*((op, None, {"amount": 1, "zork": each}) for op, each in changes), ("get", 1))
-    assert f"--map {role}=zork" in splitbrain.check(lines).reason
+    assert re.search(rf"--map {role}=(incr:)?zork", splitbrain.check(lines).reason)
     assert splitbrain.check(lines, map={role: "zork"}).valid is valid
 
 

@@ -1,7 +1,7 @@
-"""Shows the violation that a pass would have without the user's options.
+"""Names the user's options on which a verdict rests: those that excuse a violation, and those that make one.
 
-An offered option is quickly pasted, and may be untrue. So the file is decided again without the options that
-can excuse a violation, in the share of time that any alternative gets. The verdict stays as it is.
+An offered option is quickly pasted, and may be untrue. So the file is decided again without the options, in
+the share of time that any alternative gets. The verdict stays as it is.
 """
 
 from __future__ import annotations
@@ -45,11 +45,11 @@ class _Option(NamedTuple):
     items: tuple[Any, ...] | None = None
 
 
-def explained_away(
-    valid: CheckResult, as_read: History, options: CheckOptions, budget: Budget, prepare: Prepare
+def options_that_decide(
+    first: CheckResult, as_read: History, options: CheckOptions, budget: Budget, prepare: Prepare
 ) -> list[str]:
-    """Return remarks that name the options which remove a violation, and quote its lines."""
-    budget = share_of(budget, valid)
+    """Return remarks that name the options without which the verdict is the opposite."""
+    budget = share_of(budget, first)
 
     def remarks_without(dropped: Sequence[_Option]) -> list[str]:
         fewer = _without(options, dropped)
@@ -59,8 +59,12 @@ def explained_away(
             if history.log is not None and names_in(fewer) != names_in(options):
                 history = history.log.with_names(names_in(fewer)).history()
             case = prepare(interpreted(history, fewer), fewer, budget)
-            if (result := decide(case)).valid is False:
+            result = decide(case)
+            if first.valid is True and result.valid is False:
                 return _remarks(dropped, result, case.history)
+            if first.valid is False and result.valid is True:
+                flags = " ".join(option.flags for option in dropped)
+                return [f"This violation rests on {flags}. Without that, the history shows none."]
         return []
 
     given = [*_about_fields(options, has_log=as_read.log is not None), *_about_values(options)]

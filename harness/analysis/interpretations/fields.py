@@ -40,6 +40,7 @@ if TYPE_CHECKING:
 
 Prepare: TypeAlias = "Callable[[History, CheckOptions, Budget], HistoryToDecide]"
 MAX_NAMED = 12
+ALL_THAT_APPLY = "Give all the options that apply."
 
 
 @dataclass(frozen=True)
@@ -212,7 +213,7 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advi
         _answers(answers, assumed) if answers else _without_answers(by_assumption[assumed])
         for assumed, answers in offered.items()
     ]
-    return _Advice(["Give all the options that apply.", *chain(*each_question)])
+    return _Advice([ALL_THAT_APPLY, *chain(*each_question)])
 
 
 def _without_answers(question: Question) -> Sequence[str | Offer]:

@@ -1,0 +1,78 @@
+"""Turns a question about several fields of a log into one file to confirm.
+
+Options for several fields make a long list, in which no offer shows what a field holds. So the command
+writes the reading beside the log, with sample values, and names that file instead. It never overwrites a
+file, which may hold somebody's answers. The list stays where no file can be written, and in the Python API,
+which writes nothing unasked. `--json` keeps the offers too, for programs that answer with options.
+"""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.values import listed, show_name
+
+from .interpretations.fields import ALL_THAT_APPLY
+from .shown_reading import reading_text
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from splitbrain.checkers.result import Offer
+    from splitbrain.histories import History
+
+    from ..verdict import Verdict
+
+MAX_FILES = 9
+"""How many names are tried beside one log."""
+
+
+def ask_by_file(verdict: Verdict, path: Path) -> Verdict:
+    """Return a verdict whose question names a reading file, if it is about several fields."""
+    if verdict.history is None or not verdict.checks:
+        return verdict
+    first, *others = verdict.checks
+    question = question_with_file(first.reason, first.offers, verdict.history, path)
+    reason = verdict.reason.replace(first.reason, question)
+    return replace(verdict, reason=reason, checks=[replace(first, reason=question), *others])
+
+
+def question_with_file(question: str, offers: Sequence[Offer], history: History, path: Path) -> str:
+    """Write the reading of a log, and name it in a question instead of the offers."""
+    log = history.log
+    if log is None or ALL_THAT_APPLY not in question or not offers or not path.is_file():
+        return question
+    # Rivals for one role are one question, although each has its field.
+    paths = {asked.assumed: asked.path for asked in log.questions}.values()
+    fields = [show_name(log.table.short_name(field)) for field in dict.fromkeys(paths)]
+    if len(fields) <= 1 or (file := _write_beside(path, reading_text(log, history, path))) is None:
+        return question
+    before = question.partition(ALL_THAT_APPLY)[0]
+    after = question.rpartition(str(offers[-1]))[2]
+    name = shlex.quote(str(file))
+    return (
+        f"{before}{name} was written, with some values of {listed(fields)}. Confirm or correct its "
+        f"lines that are marked as open, and check again with --reading {name}.{after}"
+    )
+
+
+def _write_beside(log: Path, text: str) -> Path | None:
+    """Return a file with this text, under the first name that holds no other; None if there is no way."""
+    content = f"{text}\n".encode(errors="replace")
+    for number in range(1, MAX_FILES + 1):
+        suffix = "" if number == 1 else f"-{number}"
+        file = log.with_name(f"{log.name}.reading{suffix}.toml")
+        try:
+            if file.is_file() and file.read_bytes() == content:
+                return file
+            with file.open("xb") as new:
+                new.write(content)
+        except FileExistsError:
+            continue
+        except OSError:
+            return None
+        return file
+    return None

@@ -1,0 +1,81 @@
+"""Asks whether a line's level, such as ERROR, says that its operation failed.
+
+A level is harmless by its name, and mostly is. But some recorders log a failure like a success, only at
+another level. So where nothing else tells how an operation ended, an alarming level is a possible outcome.
+That can only excuse a violation: a pass is not withheld for it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from . import vocabulary
+from .questions import alternative_for, ignoring
+from .reading import ANY, Question
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from .guess import Guess, GuessedCall
+
+NAMES = frozenset({"level", "severity"})
+ALARMING = re.compile(r"(?i)warn|err|fail|fatal|crit|severe|panic|alert|emerg|exception|^[ewf]$")
+
+
+def questions_about_levels(guess: Guess, answered: Mapping[str, Sequence[GuessedCall]]) -> Iterator[Question]:
+    """Yield a question for each level field that sets some of the `answered` calls apart."""
+    for path in guess.table.paths:
+        if not _is_level(path) or not guess.is_free(path):
+            continue
+        answers = [
+            alternative_for(guess, path, word, meaning, calls)._replace(only_excuses=True)
+            for word, calls in _alarming_calls(guess, path, answered).items()
+            for meaning in ("fail", "info")
+        ]
+        if answers:
+            yield Question(path, ignoring(guess, path, answered), tuple(answers))
+
+
+def read_calm_levels_as_success(guess: Guess) -> None:
+    """If a level is an outcome, make successes of its calm words. INFO would else be Jepsen's `info`."""
+    for path in filter(_is_level, list(guess.reading.outcomes)):
+        usual = _usual(guess.table.words(path))
+        for word in set(guess.table.words(path)) - {""}:
+            is_stated = word in guess.stated_reading.outcomes.get(path, {}) or any(
+                guess.stated_meaning(path, word, function) for function in guess.calls
+            )
+            if not is_stated and not _is_alarming(word, usual):
+                guess.reading.outcomes[path][word] = {ANY: "ok"}
+
+
+def _is_level(path: str) -> bool:
+    return vocabulary.is_harmless(path) and not NAMES.isdisjoint(vocabulary.parts(path))
+
+
+def _usual(words: Sequence[str]) -> str:
+    return Counter(words).most_common(1)[0][0]
+
+
+def _is_alarming(word: str, usual: str) -> bool:
+    """Libraries number their levels in either direction, so any number but the usual one is."""
+    return bool(ALARMING.search(word)) or (word.isdigit() and word != usual)
+
+
+def _alarming_calls(
+    guess: Guess, path: str, answered: Mapping[str, Sequence[GuessedCall]]
+) -> dict[str, list[GuessedCall]]:
+    """Return the calls without another outcome, by their alarming level."""
+    words = guess.table.words(path)
+    usual = _usual(words)
+    by_level: dict[str, list[GuessedCall]] = {}
+    for function, calls in answered.items():
+        outcomes = [guess.table.words(field) for field in guess.reading.fields("outcome", function)]
+        for call in calls:
+            if call.answer is None or any(outcome[call.answer] for outcome in outcomes):
+                continue
+            word = words[call.answer]
+            if _is_alarming(word, usual):
+                by_level.setdefault(word, []).append(call)
+    return by_level
