@@ -70,6 +70,11 @@ class Campaign(NamedTuple):
         """The path of the baseline file, beside the plan."""
         return Path(self.record.source).with_suffix(".baseline.json")
 
+    @property
+    def known_until(self) -> dict[str, dt.date]:
+        """The last day of each finding that the plan knows by its ID."""
+        return {current_id(entry.finding): entry.until for entry in self.plan.known if entry.finding}
+
 
 def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     """Read a plan, and return its last campaign if that was interrupted, or else a new one.
@@ -156,8 +161,7 @@ def conduct(
             _begin(campaign)
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
-        known = {current_id(entry.finding): entry.until for entry in campaign.plan.known if entry.finding}
-        marks = marks_for_search(campaign.store, known, before=record.started)
+        marks = marks_for_search(campaign.store, campaign.known_until, before=record.started)
         runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks)
         absences = Absences(folder, host_wait, tell)
         with closing(

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from ..errors import UsageError
 from ..findings.catalog import SMALLEST, Finding, look_up
 from ..findings.nights import FAILING, Night, record_nights
+from ..findings.outages import record_outages
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
 from ..runner.run import interrupts
@@ -69,6 +70,7 @@ def finish(
             record_nights(
                 campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
             )
+            record_outages(campaign.store, totals.recurring_outages, campaign.folder.name)
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
     if not schedule.stopped and not interrupted():
         try:

@@ -64,7 +64,8 @@ class Retest(NamedTuple):
 
 def is_worth_replaying(finding: Finding) -> bool:
     """Return whether a finding is open, or is closed and cheap to try."""
-    return finding.state != "seeded" and (finding.is_simulated or finding.state not in CLOSED)
+    is_a_bug = finding.is_proved and finding.state != "seeded"
+    return is_a_bug and (finding.is_simulated or finding.state not in CLOSED)
 
 
 def due_retests(campaign: Campaign) -> list[Retest]:
@@ -110,6 +111,8 @@ def replay_finding(
     night = Night(finding=finding.id, campaign=campaign, started=started, change="not replayed")
     if finding.state not in CLOSED:
         tell(f"Replaying {finding.id}")
+    if not finding.is_proved:
+        return replace(night, reason=f"It has no violation to look for; `{finding.command}` repeats its run.")
     try:
         if finding.is_simulated:
             night = _simulated(store, due, night)

@@ -27,6 +27,7 @@ JOURNALED = (
     "verdict",
     "reason",
     "causes",
+    "doubt",
     "repeated",
     "functions",
     "excused_outage",

@@ -10,6 +10,7 @@ sets the length, and short plans have passed since the first release that had ca
 
 from __future__ import annotations
 
+import dataclasses
 import shlex
 from collections import Counter
 from typing import TYPE_CHECKING, Any
@@ -25,6 +26,7 @@ from ..conclusion.summary import (
     unrepeated_crash,
 )
 from ..errors import UNKNOWN
+from ..findings.known import Marks
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
@@ -70,9 +72,12 @@ def summarise(
     runs = sum(each.outcomes.total() for each in tests)
     found, gone = what_was_found(campaign, totals.failing, totals.ran, today)
     totals.excuse(found)
+    marks = dataclasses.replace(Marks.of_store(campaign.store), today=today)
+    totals.excuse_outages(marks.with_known(campaign.known_until))
     bounds = judge_bounds(campaign, totals.real_runs)
     begun = [each for each in tallies if each.outcomes or not interrupted]  # the others get their turn later
     doubts = [doubt for each in reversed(begun) for doubt in each.doubts()]
+    doubts += totals.doubts_about_night()
     if gone:
         doubts.insert(0, Doubt(Cause.HARNESS_ERROR, GONE.format(plural(gone, "run"))))
     if interrupted:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..conclusion.doubts import doubts_about_excused
+from ..conclusion.doubts import doubts_about_excused, doubts_about_recurring
 from ..faults.targets import split_aim
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
@@ -25,6 +26,7 @@ from .triage import CampaignFinding, Subject, subject_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ..findings.known import Marks
     from .execute import Campaign
     from .plan import Test
 
@@ -176,6 +178,28 @@ class Totals:
                 self.coverage[run.system, run.backend, run.workload, fault][run.verdict] += 1
             if run.findings:
                 self.failing.append(run)
+
+    @property
+    def recurring_outages(self) -> list[RunResult]:
+        """The runs of all tests with an unproved outage that nothing explains, if there is more than one."""
+        outages = [run for search in self._searches for run in search.markable_outages]
+        return outages if len(outages) > 1 else []
+
+    @property
+    def _searches(self) -> list[SearchResult]:
+        return [counts.search for counts in self.tests if not counts.test.canary]
+
+    def doubts_about_night(self) -> Iterator[Doubt]:
+        """Yield a doubt if outages recur only from test to test, so that no test has that doubt."""
+        by_test = [search.unexplained_outages for search in self._searches]
+        if all(len(outages) < 2 for outages in by_test):
+            runs = sum(search.runs for search in self._searches)
+            yield from doubts_about_recurring([*chain(*by_test)], f"the night's {runs:,} runs")
+
+    def excuse_outages(self, marks: Marks) -> None:
+        """Take note of the outages that are marked as known."""
+        for search in self._searches:
+            search.excuse_outages(marks.is_known)
 
     def excuse(self, found: Sequence[CampaignFinding]) -> None:
         """Count for each test the runs that failed only for known findings."""

@@ -27,6 +27,7 @@ from ..findings.fingerprint import broader_ids
 from ..findings.grouping import Grouping
 from ..findings.marks import Remark
 from ..findings.nights import Change, Night, read_nights
+from ..findings.outages import is_outage_id
 from ..findings.scope import WITH, WITHOUT
 from ..plugins import registry
 from ..report.findings import as_document, state_of
@@ -108,7 +109,8 @@ def what_was_found(
     """
     failing = list(failing)
     name = campaign.folder.name
-    replays = [night for night in read_nights(campaign.store) if night.campaign == name and night.reason]
+    tonight = (night for night in read_nights(campaign.store) if night.campaign == name)
+    replays = [night for night in tonight if night.reason and not is_outage_id(night.finding)]
     if not failing and not replays:
         return [], 0
     with closing(Index(campaign.store)) as index:

@@ -21,6 +21,7 @@ from ..errors import UsageError, ignoring_repeated_sigterm
 from ..faults.claims import left_out_in_words
 from ..faults.kinds.connections import strikes_left_out
 from ..findings.known import known_findings
+from ..findings.outages import record_outages
 from ..maelstrom.system import executable_of
 from ..plugins import registry
 from ..plugins.allowed_code import allow
@@ -139,6 +140,8 @@ def explore_real(store: Path, options: Mapping[str, Any], *, json_output: bool) 
 
         progress = until_enough(search, is_enough)
     verdict = verdict_of(space, progress, options["first"], is_known)
+    if len(outages := progress.tally.markable_outages) > 1:
+        record_outages(store, outages)
     verdict["next_seed"] = max((run.case.seed + 1 for run in progress.case_runs), default=None)
     shrink_seconds = DEFAULT_TIME if options["shrink"] is None else options["shrink"]
     new = [found for found in verdict["violations"] if not found["known"]]

@@ -26,6 +26,7 @@ from ..findings.marks import (
     is_marked_in_repository,
     repository_file,
 )
+from ..findings.outages import is_outage_id
 from ..plugins.revisions import commit_of
 from ..report import findings as report
 from ..report.findings import state_of
@@ -146,9 +147,12 @@ def known(name: str, store: Path, *, until: date, why: str, in_repository: bool 
     # A finding that is gone has to fail a night when it returns.
     now = None if finding and finding.state == "gone" else datetime.now(UTC)
     mark(store, name, known_until=until, known_at=now, why=why, fixed_by=None, fixed_at=None, **narrowing)
-    emit(
-        scope.sentence if scope else "The next search that has its runs finds out which faults the bug needs."
-    )
+    if scope:
+        emit(scope.sentence)
+    elif is_outage_id(finding.id if finding else name):
+        emit("The mark excuses every outage of this system that no run proves.")
+    else:
+        emit("The next search that has its runs finds out which faults the bug needs.")
 
 
 def _finding_and_scope(store: Path, name: str) -> tuple[Finding | None, Scope | None]:
@@ -215,7 +219,7 @@ def excuse(code: int, store: Path, *, since: str) -> int:
         return code
     marks_for_search(store, before=since)
     with open_findings(store) as (_, found):
-        shown = [each for each in found if each.last.at >= since]
+        shown = [each for each in found if each.last.at >= since and each.is_proved]
     for finding in shown:
         emit(f"This failure is the finding {finding.id}: {state_of(finding)}")
     summary = conclude_again(store, shown, since)
@@ -266,12 +270,14 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> Non
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or [
-            each for each in found if each.state in OPEN_STATES
+            each for each in found if each.state in OPEN_STATES and each.is_proved
         ]
     plans = 0
     for finding in chosen:
         try:
-            if finding.is_simulated:
+            if not finding.is_proved:
+                click.echo(f"{finding.id} has no violation, so it can't be shrunk.", err=True)
+            elif finding.is_simulated:
                 replay = shrink_finding(store, finding, seconds or DEFAULT_SHRINK_SECONDS)
                 emit(report.render_shrunk(finding, replay))
             elif names or plans < MAX_REAL_SHRINKS:

@@ -113,6 +113,10 @@ def run(
             break
         asked = replace(asked, seed=prepared.spec.seed + 1)
     if runs == 1:
+        if verdicts[0].valid is False:
+            from ..conclusion.stored import record_doubt
+
+            record_doubt(store, verdicts[0])
         return verdicts[0].exit_code
     return _conclude(verdicts, store, json_output=json_output)
 

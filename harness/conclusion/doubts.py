@@ -13,15 +13,17 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ..findings.outages import outage_id
 from ..judging.rules.attempts import missing_beyond_chance
 from ..judging.rules.objections import Doubt
 from ..verdict import Cause
-from .suspicions import OUTAGE_CAUSES
-from .tally import by_reason
+from .suspicions import OUTAGE_CAUSES, has_outage
+from .tally import Undecided, by_reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ..store.run_journals import RunResult
     from .tally import Tally
 
 SEEDS_NAMED = 5
@@ -43,20 +45,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     yield from _unserved(tally, counted)
     if tally.interrupted or not tally.runs:
         yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.")
-    if suspicions := tally.open_suspicions:
-        run = suspicions[0].latest
-        yield Doubt(
-            Cause.DID_NOT_SERVE,
-            f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
-            f"{run.seed}: {run.reason}",
-        )
-    if len(outages := tally.unexplained_outages) > 1:
-        yield Doubt(
-            Cause.DID_NOT_SERVE,
-            f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
-            f"repeated, so it may be a bug that shows only now and then. With seed {outages[0].seed}: "
-            f"{outages[0].reason}",
-        )
+    yield from _outages(tally, counted)
     calmed = [suspicion.run for suspicion in tally.suspicions.values() if suspicion.was_calmed]
     if len(calmed) > max(1, MAX_CALMED_SHARE * tally.valid_runs):
         yield Doubt(
@@ -75,10 +64,12 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             Cause.TESTED_TOO_LITTLE,
             f"The seeded bug {' and '.join(bugs)} was not found in {counted}: search for longer.",
         )
-    recurrences = Counter(cause for why in undecided.values() for cause in why.suspicious)
+    beside_violations = (Undecided.of(run) for run in tally.findings if run.causes and not has_outage(run))
+    doubtful = [*undecided.values(), *beside_violations]
+    recurrences = Counter(cause for why in doubtful for cause in why.suspicious)
     for cause, times in recurrences.most_common(1):
         if times > 1:
-            example = next(why.reason for why in undecided.values() if cause in why.suspicious)
+            example = next(why.reason for why in doubtful if cause in why.suspicious)
             sentence = f"{times:,} of {counted} were inconclusive for one reason, which may hide a bug"
             yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}")
 
@@ -91,6 +82,39 @@ def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
             f"Known findings failed {excused:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
             "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need.",
         )
+
+
+def doubts_about_recurring(outages: Sequence[RunResult], counted: str) -> Iterator[Doubt]:
+    """Yield a doubt if more than one of the runs that are `counted` had an outage that nothing explains."""
+    if len(outages) > 1:
+        first = outages[0]
+        yield Doubt(
+            Cause.DID_NOT_SERVE,
+            f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
+            f"repeated, so it may be a bug that shows only now and then. With seed {first.seed}: "
+            f"{first.doubt or first.reason}{_as_findings(outages)}",
+        )
+
+
+def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
+    if suspicions := [suspicion for suspicion in tally.open_suspicions if not tally.is_excused(suspicion)]:
+        run = suspicions[0].latest
+        yield Doubt(
+            Cause.DID_NOT_SERVE,
+            f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
+            f"{run.seed}: {run.doubt or run.reason}{_as_findings(tally.markable_outages)}",
+        )
+    yield from doubts_about_recurring(tally.unexplained_outages, counted)
+    if excused := sum(map(tally.is_excused, tally.suspicions.values())):
+        yield from doubts_about_excused(excused, tally.valid_runs)
+
+
+def _as_findings(outages: Sequence[RunResult]) -> str:
+    """Name the findings of outages that recur, after a space. Only a stored run makes a finding."""
+    names = sorted({outage_id(run.system) for run in outages if run.where})
+    if len(outages) < 2 or not names:
+        return ""
+    return f" `splitbrain findings` lists such outages as {' and '.join(names)}."
 
 
 def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:

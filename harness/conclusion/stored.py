@@ -15,9 +15,9 @@ from msgspec.structs import replace
 
 from ..errors import UsageError, writing
 from ..judging.rules.objections import Doubt
-from ..verdict import Cause
+from ..verdict import Cause, Verdict
 from .doubts import doubts_about_excused
-from .summary import Summary, summary_of
+from .summary import Summary, doubt_beside_violations, summary_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -50,10 +50,17 @@ def record_conclusion(store: Path, verdict: Mapping[str, Any]) -> None:
             file.write(encode(line) + b"\n")
 
 
+def record_doubt(store: Path, verdict: Verdict) -> None:
+    """Keep the doubt of a single run that failed, if it has one. Raises UsageError as above."""
+    if verdict.valid is False and (doubt := doubt_beside_violations(verdict)):
+        sentence = f"The run would be UNKNOWN without its violation: {doubt}"
+        record_conclusion(store, {"valid": False, "doubts": [sentence]})
+
+
 def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary:
     """Return the verdict on the commands that have failed `since` a time, given the findings `shown` since.
 
-    A single run stores no conclusion. It has no other runs that could pass, and is simply excused.
+    A single run has no other runs that could pass, so it is excused unless it has a doubt of its own.
 
     Raises:
         UsageError: the file of conclusions is damaged.

@@ -12,13 +12,13 @@ from splitbrain.checkers.result import Valid
 
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 from ..judging.rules.objections import Doubt
+from ..store.run_journals import RunResult
 from ..verdict import Cause, Verdict
 from .doubts import doubts_about
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ..store.run_journals import RunResult
     from .tally import Tally
 
 
@@ -103,6 +103,11 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
         for number, verdict in enumerate(verdicts, 1)
         if verdict.valid == "unknown"
     ]
+    doubts += (
+        Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} would be UNKNOWN without its violation: {doubt}")
+        for number, verdict in enumerate(verdicts, 1)
+        if verdict.valid is False and (doubt := doubt_beside_violations(verdict))
+    )
     missed = sum(verdict.exit_code == MISSED for verdict in verdicts)
     summary = summary_of(
         runs,
@@ -115,6 +120,11 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
     return replace(
         summary, valid_runs=counts[True], invalid_runs=counts[False], has_missed_a_bound=bool(missed)
     )
+
+
+def doubt_beside_violations(verdict: Verdict) -> str:
+    """Return why a failed run would not pass if its violations were excused, or ""."""
+    return RunResult(system="", started="").with_verdict(verdict.to_json()).doubt
 
 
 def about_known(runs: int, *, are_further: bool = False) -> str:
@@ -141,6 +151,8 @@ def about_cleared_outages(tally: Tally) -> str:
         )
     if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
         told += f" The run with seed {others[0].seed} had an outage that nothing explains."
+    if known := sum(map(tally.is_excused, tally.suspicions.values())):
+        told += f" A known finding excuses the outage of {known:,} run{'s' * (known > 1)}."
     return told
 
 

@@ -5,7 +5,8 @@ was. Only a *follow-up* settles it, which repeats its case with enough time for 
 (`search/real/follow_up.py`). Other runs that pass say nothing about it, however many there are.
 
 A follow-up that passes shows only that the outage does not come every time. So the verdict still names the
-run. If neither the machine nor the test explains such an outage, and there is a second, there is no pass.
+run. If neither the machine nor the test explains such an outage, and there is a second, there is no pass,
+unless the system's outages are marked as known (`findings/outages.py`).
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
 from ..compat.verdicts import old_causes
-from ..store.run_journals import FAILED
+from ..store.run_journals import FAILED, OUTAGE_KINDS
 from ..verdict import Cause
 
 if TYPE_CHECKING:
@@ -24,11 +25,12 @@ OUTAGE_CAUSES = frozenset({Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE, Cause.NEVER_
 EXPLANATIONS = frozenset(
     {Cause.BUSY_MACHINE, Cause.BEYOND_FAULT_MODEL, Cause.HARNESS_ERROR, Cause.INTERRUPTED}
 )
-OUTAGE_KINDS = frozenset({"LIVE", "UNREADABLE", "UNWRITABLE", "UNHEALTHY", "IDLE"})
 
 
 def has_outage(run: RunResult) -> bool:
     """Return whether a node or the system did not serve in a run, and that was not proved."""
+    if run.verdict == "invalid":  # its violations may be excused
+        return not OUTAGE_CAUSES.isdisjoint(run.causes)
     return run.verdict in ("unknown", FAILED) and not OUTAGE_CAUSES.isdisjoint(
         run.causes or old_causes(run.reason)
     )
@@ -60,6 +62,11 @@ class Suspicion:
         return [run for run in outages if EXPLANATIONS.isdisjoint(run.causes) and not run.was_overloaded]
 
     @property
+    def markable(self) -> list[RunResult]:
+        """Those of the `unexplained` that a mark can excuse. A cluster that never came up tests nothing."""
+        return [run for run in self.unexplained if Cause.NEVER_CAME_UP not in run.causes]
+
+    @property
     def had_less_load(self) -> bool:
         """Whether it was repeated under less load, so that its own load was never seen to be served."""
         return any(0 < follow_up.rate < self.run.rate for follow_up in self.follow_ups)
@@ -71,6 +78,8 @@ class Suspicion:
 
     def _is_cleared_by(self, follow_up: RunResult) -> bool:
         """A follow-up may be undecided as the run itself was, for example by a trigger that never fires."""
+        if follow_up.verdict == "invalid":
+            return not has_outage(follow_up) and "CRASH" not in follow_up.kinds
         if follow_up.verdict != "unknown":
             return follow_up.verdict == "valid"
         shared = set() if Cause.INTERRUPTED in self.run.causes else set(self.run.causes)

@@ -7,11 +7,12 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ..compat.verdicts import old_causes
+from ..findings.outages import outage_id
 from ..verdict import Cause
 from .suspicions import Suspicion, has_outage
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ..store.run_journals import RunResult
 
@@ -26,7 +27,7 @@ class Undecided(NamedTuple):
 
     @classmethod
     def of(cls, run: RunResult) -> Self:
-        return cls(run.reason, run.causes or old_causes(run.reason))
+        return cls(run.doubt or run.reason, run.causes or old_causes(run.reason))
 
     @property
     def suspicious(self) -> tuple[str, ...]:
@@ -67,6 +68,8 @@ class Tally:
     """How the first run differed when it was repeated in another process."""
     stuck: str = ""
     """Why the runs were abandoned, if one did not end."""
+    known_outages: set[str] = field(default_factory=set)
+    """The systems whose unproved outages are marked as known."""
 
     @staticmethod
     def of(runs: Iterable[RunResult], *, interrupted: bool = False) -> Tally:
@@ -109,4 +112,22 @@ class Tally:
     def unexplained_outages(self) -> list[RunResult]:
         """The runs with an outage that nothing explains, although a follow-up has passed."""
         cleared = (suspicion for suspicion in self.suspicions.values() if suspicion.state == "cleared")
-        return [run for suspicion in cleared for run in suspicion.unexplained]
+        return [
+            run for suspicion in cleared if not self.is_excused(suspicion) for run in suspicion.unexplained
+        ]
+
+    @property
+    def markable_outages(self) -> list[RunResult]:
+        """The runs with an outage that is not proved and that nothing explains, known or not."""
+        unproved = (suspicion for suspicion in self.suspicions.values() if suspicion.state != "violation")
+        return [run for suspicion in unproved for run in suspicion.markable]
+
+    def excuse_outages(self, is_known: Callable[[str], bool]) -> None:
+        """Take note of the systems whose outages are marked as known. `is_known` gets a finding's ID."""
+        systems = {suspicion.run.system for suspicion in self.suspicions.values()}
+        self.known_outages = {system for system in systems if is_known(outage_id(system))}
+
+    def is_excused(self, suspicion: Suspicion) -> bool:
+        """Return whether a mark excuses an outage."""
+        is_marked = suspicion.run.system in self.known_outages
+        return is_marked and suspicion.state != "violation" and bool(suspicion.markable)

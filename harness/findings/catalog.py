@@ -27,10 +27,11 @@ from .grouping import Grouping
 from .known import has_lapsed
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights
+from .outages import KIND, TITLE, is_outage_id
 from .titles import Title, best_title
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
 SMALLEST = "findings"
@@ -138,6 +139,11 @@ class Finding:
         return self.repeated is None
 
     @property
+    def is_proved(self) -> bool:
+        """Whether its runs have a violation, and not only an outage that they could not prove."""
+        return self.kind != KIND
+
+    @property
     def per_1000(self) -> float:
         """How many of 1,000 runs show it."""
         return 1000 * self.runs / max(self.of, self.runs)
@@ -214,7 +220,46 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 nights=tuple(nights.get(name, ())),
             )
         )
+    for name in filter(is_outage_id, nights.keys() - newest.keys()):
+        found += _of_outages(index.store, nights[name], grouping.marks.mark_of(name), totals, today)
     return sorted(found, key=lambda each: (STATES.index(each.state), -each.per_1000, each.id))
+
+
+def _of_outages(
+    store: Path,
+    nights: Sequence[Night],
+    remark: Remark,
+    totals: Mapping[tuple[str, str], int],
+    today: dt.date,
+) -> Iterator[Finding]:
+    """Yield the finding of a system's unproved outages (`outages.py`), if one of its runs is left."""
+    kept = [
+        (night, store / night.where) for night in nights if night.where and (store / night.where).is_dir()
+    ]
+    for newest, run in kept[-1:]:
+        seen = [
+            {"last": night.started, "revision": night.revision, "bugs": "", "is_replay": 0}
+            for night in nights
+        ]
+        runs = sum(night.runs for night in nights)
+        yield Finding(
+            id=newest.finding,
+            system=run.parent.name,
+            kind=KIND,
+            shape="",
+            sentence=newest.reason,
+            state=_state(remark, seen, nights, today, store),
+            remark=remark,
+            runs=runs,
+            of=max(runs, totals.get((run.parent.name, ""), 0)),
+            first=Sighting(nights[0].started, nights[0].revision),
+            last=Sighting(nights[-1].started, nights[-1].revision),
+            bugs=(),
+            replay=run,
+            repeated=(1, 1),
+            nights=tuple(nights),
+            title=TITLE,
+        )
 
 
 def _former_ids(store: Path, row: Mapping[str, Any]) -> tuple[str, ...]:

@@ -9,6 +9,8 @@ import datetime as dt
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from .fingerprint import UNDER, all_fingerprints, broader_ids
 from .marks import Remark, read_remarks
 from .nights import last_gone_of_each, read_nights
@@ -38,6 +40,15 @@ class Marks:
         """Return today's marks. Raises UsageError if they can't be understood."""
         gone = last_gone_of_each(read_nights(store))
         return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date(), gone=gone)
+
+    def with_known(self, known: Mapping[str, dt.date]) -> Marks:
+        """Return these marks and those of a campaign file, which has the last day of each finding."""
+        added = {
+            name: structs.replace(self.remarks.get(name, Remark()), known_until=until)
+            for name, until in known.items()
+            if not self.is_known(name)
+        }
+        return replace(self, remarks={**self.remarks, **added})
 
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
         """Return the marks on a finding, or else those on an earlier or a shorter ID of it."""

@@ -20,7 +20,6 @@ from __future__ import annotations
 import re
 import time
 from contextlib import closing, suppress
-from dataclasses import replace
 from functools import cached_property
 from itertools import combinations, islice
 from typing import TYPE_CHECKING
@@ -32,7 +31,7 @@ from ..findings.catalog import SMALLEST, findings
 from ..findings.fingerprint import all_fingerprints, broader_ids
 from ..findings.grouping import Grouping
 from ..findings.known import Marks
-from ..findings.marks import Remark, change_remark
+from ..findings.marks import change_remark
 from ..findings.scope import Failure, Need, Scope, groups_of
 from ..replay.file import read_replay
 from ..replay.replay import repeat
@@ -72,7 +71,7 @@ def marks_for_search(
     Raises:
         UsageError: the marks can't be understood, or the store can't be written.
     """
-    marks = _with_known(Marks.of_store(store), also_known or {})
+    marks = Marks.of_store(store).with_known(also_known or {})
     if not store.is_dir() or not any(map(marks.is_known, marks.remarks)):
         return marks
     with closing(Index(store)) as index:
@@ -86,16 +85,7 @@ def marks_for_search(
             is_due = marks.is_known(name, finding.former_ids) and not is_complete
             if is_due and (scope := completed_scope(name, grouping, store)):
                 change_remark(store, name, **scope._asdict())
-    return _with_known(Marks.of_store(store), also_known or {})
-
-
-def _with_known(marks: Marks, known: Mapping[str, dt.date]) -> Marks:
-    added = {
-        name: structs.replace(marks.remarks.get(name, Remark()), known_until=until)
-        for name, until in known.items()
-        if not marks.is_known(name)
-    }
-    return replace(marks, remarks={**marks.remarks, **added})
+    return Marks.of_store(store).with_known(also_known or {})
 
 
 def completed_scope(finding: str, grouping: Grouping, store: Path) -> Scope | None:

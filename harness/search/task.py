@@ -195,7 +195,9 @@ def summarise(
     if run.verdict == "invalid":
         violations = [violation.to_json() for violation in assessment.violations]
         findings = marks.findings_in(resolved.system.name, violations, case.faults)
-        run = replace(run, findings=tuple(finding.id for finding in findings))
+        run = replace(run, findings=tuple(finding.id for finding in findings), bugs=case.bugs)
+        undecided = (check for check in assessment.checks if check.valid == "unknown")
+        run = run.with_doubts({str(check.cause or Cause.NOT_CHECKED): check.reason for check in undecided})
     elif run.verdict == "valid" and assessment.recorded is not None:
         run = replace(run, excused_outage=excused_in_search(resolved.system, assessment.recorded))
     states = states_of(outcome) if has_telling_states(outcome) else ()

@@ -35,6 +35,10 @@ EXPLORED = "explored.jsonl"
 JOURNALS = (EXPLORED, "campaigns/*/runs.jsonl")
 FAILED = "failed"
 """The verdict of a run that the harness could not carry out."""
+OUTAGE_KINDS = frozenset({"LIVE", "UNREADABLE", "UNWRITABLE", "UNHEALTHY", "IDLE"})
+"""The kinds of violation that prove an outage."""
+_OF_SILENCE = frozenset({"did-not-serve", "busy-machine", "never-came-up", "not-checked"})
+"""The causes of doubts that a crash or a proved outage brings with it."""
 
 TABLES = """
 CREATE TABLE others (
@@ -77,7 +81,9 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     reason: str = ""
     """The reason for the verdict, in a sentence."""
     causes: tuple[str, ...] = ()
-    """Why it is unknown or failed, as values of `verdict.Cause`."""
+    """Why it is unknown or failed, or would be without its violations, as values of `verdict.Cause`."""
+    doubt: str = ""
+    """Why it would be unknown without its violations, in a sentence."""
     repeated: bool = True
     """False if its violation did not appear in a second run of the case."""
     divergence: str = ""
@@ -152,7 +158,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
         excused = context.get("excused")
         if word == "unknown" and "outage" in context:
             causes.add("did-not-serve")  # the verdict names only what has excused it
-        return replace(
+        run = replace(
             self,
             verdict=word,
             kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
@@ -162,6 +168,25 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
             under_faults=_seconds_under_faults(verdict),
             excused_outage=(excused["seconds"], excused["sentence"]) if excused else None,
         )
+        if word != "invalid":
+            return run
+        undecided = (check for check in verdict.get("checks", ()) if check["valid"] == "unknown")
+        doubts = {check.get("cause", "not-checked"): check["reason"] for check in undecided}
+        if "outage" in context:
+            doubts.setdefault("did-not-serve", "The system did not serve for a while.")
+        return run.with_doubts(doubts)
+
+    def with_doubts(self, doubts: Mapping[str, str]) -> Self:
+        """Return a failed run with the doubts that stay if its violations are excused, given by cause."""
+        if self.bugs:
+            return self  # it was meant to fail
+        explains_silence = "CRASH" in self.kinds or not OUTAGE_KINDS.isdisjoint(self.kinds)
+        staying = {
+            cause: why for cause, why in doubts.items() if not (explains_silence and cause in _OF_SILENCE)
+        }
+        if staying.keys() <= {"interrupted"}:  # as by --fail-fast
+            return replace(self, causes=())
+        return replace(self, causes=tuple(sorted(staying)), doubt=next(iter(staying.values())))
 
 
 def _seconds_under_faults(verdict: Mapping[str, Any]) -> float:

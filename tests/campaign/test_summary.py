@@ -7,14 +7,18 @@ from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
+from msgspec.structs import replace
 
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import CampaignJournal, fold_journal
 from splitbrain.campaign.summary import summarise
+from splitbrain.campaign.totals import Totals
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
 from splitbrain.findings.marks import change_remark
 from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
+from splitbrain.findings.outages import record_outages
+from splitbrain.main import main
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.report.findings import render_findings
@@ -369,6 +373,28 @@ def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
     text = render_findings(findings_of_store(tmp_path / "store"), [], "store")
     assert f"{LOST_ID}  still failing" in text
     assert "1 finding: 1 still failing." in text
+
+
+def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked(tmp_path):
+    store = tmp_path / "store"
+    (tmp_path / "night.toml").write_text("runs = 9\n" + '[[tests]]\nsystem = "raft"\non = "local"\n' * 2)
+    opened = open_campaign(tmp_path / "night.toml", store, NOW)
+    with CampaignJournal(opened.folder) as journal:
+        for number, test in enumerate(opened.tests):
+            run = RunResult(number=number, system="raft", seed=0, started=NOW.isoformat(), verdict="invalid")
+            if not test.canary:
+                (store / f"raft/{number}").mkdir(parents=True)
+                journal.append(
+                    replace(run, verdict="unknown", causes=("did-not-serve",), where=f"raft/{number}")
+                )
+                run = replace(run, verdict="valid", is_follow_up=True)
+            journal.append(run)
+    summary = summarise(opened, NOW.date())
+    record_outages(store, Totals.of_journal(opened).recurring_outages, opened.folder.name)
+    (finding,) = findings_of_store(store)
+    assert (summary["exit_code"], finding.runs, finding.id in summary["reason"]) == (2, 2, True)
+    assert main(["findings", "known", "outage", "--until=2999-01-01", "--store", str(store)]) == 0
+    assert summarise(opened, NOW.date())["exit_code"] == 0
 
 
 def test_a_torn_line_costs_no_later_night(tmp_path):

@@ -4,6 +4,7 @@ import pytest
 
 from splitbrain.conclusion.summary import conclude_runs
 from splitbrain.conclusion.tally import Tally
+from splitbrain.findings.outages import outage_id
 from splitbrain.store.run_journals import RunResult
 
 
@@ -35,3 +36,38 @@ def test_only_a_few_harsh_cases_may_need_the_usual_settings(calmed, others, vali
     harsh = [run for seed in range(calmed) for run in repeated(seed, is_harsh=True, was_overloaded=True)]
     passing = [RunResult(system="db", started="", verdict="valid")] * others
     assert conclude_runs(Tally.of([*harsh, *passing])).valid == valid
+
+
+def failed(seed, kind="LIN", *, has_outage=True, **fields):
+    """Return a real run with a violation, which may have had an outage too."""
+    verdict = {"valid": False, "reason": "Lost.", "violations": [{"kind": kind}]}
+    verdict["context"] = {"outage": {"during": []}} if has_outage else {}
+    return RunResult(system="db", started="", seed=seed, **fields).with_verdict(verdict, "db-lin-3f9a2c")
+
+
+@pytest.mark.parametrize(("kind", "doubts"), [("LIN", 1), ("CRASH", 0), ("LIVE", 0)])
+def test_an_outage_stays_open_beside_a_violation_that_does_not_explain_it(kind, doubts):
+    assert len(conclude_runs(Tally.of([failed(1, kind)])).doubts) == doubts
+
+
+def test_a_follow_up_that_has_only_the_violation_clears_the_outage():
+    assert not conclude_runs(Tally.of([failed(1), failed(1, has_outage=False, is_follow_up=True)])).doubts
+
+
+def test_a_property_that_raises_is_a_doubt_also_in_runs_that_failed():
+    runs = [failed(seed, has_outage=False).with_doubts({"set-up": "It raised."}) for seed in range(2)]
+    (doubt,) = conclude_runs(Tally.of(runs)).doubts
+    assert doubt.sentence.endswith("It raised.")
+
+
+@pytest.mark.parametrize(("known", "valid"), [("db", True), ("another", "unknown")])
+def test_outages_that_are_marked_as_known_pass(known, valid):
+    tally = Tally.of([*repeated(1), *repeated(2)])
+    tally.excuse_outages(outage_id(known).__eq__)
+    assert conclude_runs(tally).valid == valid
+
+
+def test_known_outages_are_no_evidence_for_a_pass():
+    tally = Tally.of(repeated(1)[:1])
+    tally.excuse_outages(lambda _: True)
+    assert "none passed" in conclude_runs(tally).reason

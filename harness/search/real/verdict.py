@@ -51,7 +51,7 @@ def verdict_of(
         bool(run.findings) and all(is_known(found.id) for found in run.findings) for run in progress.case_runs
     )
     remark = f"{about_known(known)} {not_promised(space.system, space.faults)}".strip()
-    summary = _conclude(space, progress)
+    summary = _conclude(space, progress, is_known)
     outage = about_longest_outage(run.result for run in progress.case_runs) if summary.valid is True else ""
     return {
         **summary.to_json(remark),
@@ -93,8 +93,9 @@ def verdict_of(
     }
 
 
-def _conclude(space: RealSpace, progress: Progress) -> Summary:
+def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bool]) -> Summary:
     tally = progress.tally
+    tally.excuse_outages(is_known)
     doubts = []
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
     counts = _fault_counts(space, _valid(progress))

@@ -1,0 +1,58 @@
+"""The finding of a system's outages that no run has proved, and that nothing explains.
+
+One such outage is only named. If a night or a search has a second, it can't pass, and records this finding in
+the store's nights, so that it can be marked as known. It has no violation, so it is neither replayed nor
+shrunk. Nothing tells two such outages apart, so a system has only one such finding.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from ..support.finding_ids import slug, symptom_digest
+from .nights import Night, read_nights, record_nights
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from pathlib import Path
+
+    from ..store.run_journals import RunResult
+
+KIND, TITLE = "OUTAGE", "recurring outage that no run has proved"
+
+
+def outage_id(system: str) -> str:
+    """Return the ID of the finding of a system's unproved outages."""
+    return f"{slug(system)}-outage-{symptom_digest(system, KIND, '')}"
+
+
+def is_outage_id(finding: str) -> bool:
+    """Return whether an ID is one of `outage_id`."""
+    return re.fullmatch(r".+-outage-[0-9a-f]{6}", finding) is not None
+
+
+def record_outages(store: Path, outages: Iterable[RunResult], campaign: str = "") -> None:
+    """Record a night for each system among some runs. Raises UsageError if the store can't be written."""
+    by_finding: dict[str, list[RunResult]] = {}
+    for run in outages:
+        by_finding.setdefault(outage_id(run.system), []).append(run)
+    if not by_finding:
+        return
+    earlier = {night.finding for night in read_nights(store) if not campaign or night.campaign != campaign}
+    nights = []
+    for finding, runs in by_finding.items():
+        example = next((run for run in runs if run.where), runs[0])
+        nights.append(
+            Night(
+                finding=finding,
+                campaign=campaign,
+                started=example.started,
+                revision=example.revision,
+                change="still failing" if finding in earlier else "new",
+                reason=example.doubt or example.reason,
+                where=example.where,
+                runs=len(runs),
+            )
+        )
+    record_nights(store, nights)
