@@ -169,7 +169,7 @@ def _finding_and_scope(store: Path, name: str) -> tuple[Finding | None, Scope | 
         return finding, None
     from ..search.known_bugs import completed_scope
 
-    return finding, completed_scope(finding.id, grouping, store)
+    return finding, completed_scope(finding.id, grouping, store, is_marked=finding.state == "known")
 
 
 @findings.command()

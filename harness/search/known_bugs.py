@@ -83,20 +83,24 @@ def marks_for_search(
             before_now = marks.scope_of(name)
             is_complete = before_now is not None and before_now.consequences is not None
             is_due = marks.is_known(name, finding.former_ids) and not is_complete
-            if is_due and (scope := completed_scope(name, grouping, store)):
+            if is_due and (scope := completed_scope(name, grouping, store, is_marked=True)):
                 change_remark(store, name, **scope._asdict())
     return Marks.of_store(store).with_known(also_known or {})
 
 
-def completed_scope(finding: str, grouping: Grouping, store: Path) -> Scope | None:
-    """Return the scope of a finding's mark, with what it lacks taken from the finding's stored runs."""
+def completed_scope(
+    finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False
+) -> Scope | None:
+    """Return the scope of a finding's mark, with what it lacks taken from the finding's stored runs.
+
+    If it `is_marked` already, the mark goes on excusing all that it did in the runs of earlier releases.
+    """
     scope = grouping.marks.scope_of(finding)
-    if scope is None:
-        return scope_of(finding, grouping, store)
-    if scope.consequences is not None or not (paths := _failures_of(finding, grouping)):
+    if (scope and scope.consequences is not None) or not (failures := _failures_of(finding, grouping)):
         return scope
-    excused_whole = [path for path in paths if _was_excused_whole(store / path)]
-    return scope._replace(consequences=_consequences(finding, grouping, paths, excused_whole))
+    excused_whole = [path for path in failures if is_marked and _was_excused_whole(store / path)]
+    consequences = _consequences(finding, grouping, failures, excused_whole)
+    return (scope or _symptoms_and_needs(finding, failures, store))._replace(consequences=consequences)
 
 
 def _was_excused_whole(run: Path) -> bool:
@@ -116,7 +120,7 @@ def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
 
 
 def _consequences(
-    finding: str, grouping: Grouping, paths: Iterable[str], excused_whole: Collection[str] = ()
+    finding: str, grouping: Grouping, paths: Iterable[str], excused_whole: Collection[str]
 ) -> tuple[str, ...]:
     """Return the violations that followed a finding in some runs. A server's violations follow from none."""
     names = set()
@@ -128,21 +132,18 @@ def _consequences(
     return tuple(sorted(names))
 
 
-def scope_of(finding: str, grouping: Grouping, store: Path) -> Scope | None:
-    """Return the scope that covers the stored runs of a finding, or None if it has none."""
-    if not (failures := _failures_of(finding, grouping)):
-        return None
-    consequences = _consequences(finding, grouping, failures)
+def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Path) -> Scope:
+    """Return the scope that covers the failures of a finding, which are given by their runs."""
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
     failed_under = [groups_of(failure.faults) for failure in failures.values()]
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
     replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
     if cases := list(islice(_repeating(replays), MAX_CASES)):
-        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs(), consequences)
+        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs())
     if not all(failed_under):
-        return Scope(symptoms, (), consequences)
+        return Scope(symptoms)
     suspects = frozenset.intersection(*failed_under) or frozenset.union(*failed_under)
-    return Scope(symptoms, (tuple(sorted(suspects)),), consequences)
+    return Scope(symptoms, (tuple(sorted(suspects)),))
 
 
 def _repeating(replays: Iterable[Path]) -> Iterator[RunSpec]:
