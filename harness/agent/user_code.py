@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from .launch import LaunchError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
 
 def digest_of_file(path: Path) -> str:
@@ -33,9 +33,12 @@ def digest_of_package(name: str) -> str | None:
     spec = find_spec(name)
     if spec is None:
         return None
-    files = [Path(spec.origin or "")]
-    for folder in spec.submodule_search_locations or ():
-        files += sorted(Path(folder).rglob("*.py"))
+    return digest_of_source(Path(spec.origin or ""), spec.submodule_search_locations or ())
+
+
+def digest_of_source(origin: Path, folders: Iterable[str | Path]) -> str | None:
+    """Return that digest for a module, or for a package's `__init__.py` and its folders."""
+    files = [origin, *(file for folder in folders for file in sorted(Path(folder).rglob("*.py")))]
     digests = [digest_of_file(file) for file in files if file.suffix == ".py" and file.is_file()]
     if not digests:
         return None

@@ -7,6 +7,7 @@
 - `--program` and `--upgrade-to` are uploaded, a folder with all in it. One that belongs to this machine's
   package manager goes only to a host that has nothing at that path.
 - So does a compiled program for which `packages` names no package, with the libraries of its environment.
+- The project's Python packages that a script imports are uploaded, and put at the end of PYTHONPATH.
 """
 
 from __future__ import annotations
@@ -23,11 +24,12 @@ from typing import TYPE_CHECKING
 from ..agent.servers.builds import is_binary, named_program, search_path
 from ..backends.hosts.bundle import COMMON_FOLDER, DISTRIBUTION, ON_HOST, Bundle
 from ..backends.hosts.packages import Requirement, package_names
+from ..backends.hosts.project_modules import project_modules
 from ..backends.hosts.supplies import Supplies
 from ..plugins.local_files import texts_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..agent.launch import Launch
 
@@ -43,6 +45,7 @@ def supplies_of_servers(system: type, launches: Mapping[str, Launch]) -> Supplie
         ]
         programs = (name for needed in supplies.requirements[node] for name in needed.programs)
         supplies.bundle.of_hosts.update(name for name in programs if name.startswith("/"))
+    _add_project_modules(supplies, launches.values())
     texts = (
         text
         for launch in supplies.launches.values()
@@ -54,6 +57,20 @@ def supplies_of_servers(system: type, launches: Mapping[str, Launch]) -> Supplie
             "installed on their hosts. Name its folder in the adapter's `environment`, as in PYTHONPATH."
         )
     return supplies
+
+
+def _add_project_modules(supplies: Supplies, launches: Iterable[Launch]) -> None:
+    """Let the nodes import the project's packages from the bundle, and not from a host's installation."""
+    commands = [" ".join(words) for launch in launches for words in (launch["start"], *launch["prepare"])]
+    places = project_modules(supplies.bundle, commands).values()
+    for place in places:
+        supplies.bundle.add(place)
+    folders = [f"{ON_HOST}{place.parent}" for place in places]
+    # A named build and an upgrade are other versions than the project's.
+    for launch in supplies.launches.values():
+        if folders and not launch["build"] and "upgraded" not in launch:
+            given = filter(None, launch["environment"].get("PYTHONPATH", "").split(os.pathsep))
+            launch["environment"]["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*given, *folders]))
 
 
 def local_path(launch: Launch) -> str:

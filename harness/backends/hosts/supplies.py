@@ -2,7 +2,8 @@
 
 This module has those of nodes that our runtime or our supervisor runs, and `servers/shipping.py` has those of
 servers. A system's own file travels in the agent's archive. The `packages` of a
-`Service` or `Library` are installed by the user, and a run is refused if they differ from those here.
+`Service` or `Library` are installed by the user, and a run is refused if they differ from those here. The
+same holds for the project's own packages that a program imports from elsewhere than its folder.
 """
 
 from __future__ import annotations
@@ -15,12 +16,13 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.external import OWN_PROCESS, WHOLE_PROGRAM, External
 
-from ...agent.user_code import digest_of_package
+from ...agent.user_code import digest_of_package, digest_of_source
 from ...errors import UsageError
 from ...plugins.local_files import adapter_files
 from ...plugins.source_files import is_ours
 from ..capabilities import can
 from .bundle import INTERPRETER, Bundle, files_under
+from .project_modules import project_modules
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -64,6 +66,14 @@ def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mappin
     for launch in moved.values():
         if "start" in launch:
             launch["start"] = [bundle.add_word(word) for word in launch["start"]]
+    commands = (" ".join(launch["start"]) for launch in launches.values() if "start" in launch)
+    folders = {Path(folder) for folder, _ in programs.values()}
+    for name, place in project_modules(bundle, commands).items():
+        if place.parent not in folders:  # a `Service` imports from its own folder first
+            is_package = place.is_dir()
+            packages[name] = digest_of_source(
+                place / "__init__.py" if is_package else place, [place] * is_package
+            )
     compared = {name: digest for name, digest in packages.items() if digest}
     return Supplies(bundle, moved, {"programs": programs, "packages": compared})
 

@@ -18,6 +18,7 @@ from splitbrain.backends.hosts.ssh import reach
 from splitbrain.main import main
 from tests.backends.hosts.machines import USERS
 from tests.backends.hosts.whole_runs import BRIEFLY
+from tests.replay.test_real_failure import ADAPTER, SERVER
 from tests.servers.test_runs import variant
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -91,6 +92,21 @@ def test_another_version_of_a_package_under_test_is_refused(machines, runs, tmp_
     monkeypatch.setenv("PYTHONPATH", str(package.parents[1]))
     refusal = runs.refusal("service/single.py:Single", *BRIEFLY, *machines.options("guest"))
     assert "package engine differs" in refusal
+
+
+def test_a_server_imports_the_projects_package_and_not_the_hosts_installed_one(machines, runs, tmp_path):
+    package = tmp_path / "src/engine/__init__.py"
+    installed = tmp_path.with_name(f"{tmp_path.name}-site") / "engine/__init__.py"
+    for file, edition in ((installed, "old"), (package, "new")):
+        file.parent.mkdir(parents=True)
+        file.write_text(f"print('the {edition} edition')")
+    machines.copy(installed)
+    # Like a folder of installed packages, that comes after PYTHONPATH.
+    imports = f"import sys\nsys.path.append('{installed.parents[1]}')\nimport engine\n"
+    (tmp_path / "server.py").write_text(imports + SERVER)
+    (tmp_path / "db.toml").write_text(ADAPTER.replace("PYTHON", "python3"))
+    runs.verdict("./db.toml", "--faults=none", "--time-limit=1", machines.options("guest")[0])
+    assert "the new edition" in runs.stored("nodes/n1/node.log")
 
 
 # Logins

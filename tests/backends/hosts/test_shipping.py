@@ -13,6 +13,7 @@ from splitbrain.agent.user_code import digest_of_file
 from splitbrain.backends.events import ServerProgram
 from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
+from splitbrain.backends.hosts.project_modules import project_modules
 from splitbrain.backends.hosts.ssh import default_folder
 from splitbrain.backends.hosts.supplies import MAX_UPLOAD_BYTES, supplies_of_nodes
 from splitbrain.campaign.plan_reader import read_plan
@@ -249,3 +250,22 @@ def test_a_needed_file_may_lie_where_any_distribution_has_it(tmp_path):
     assert not is_installed(f"{tmp_path}/lib*/engine.so", "")
     (tmp_path / "lib64/engine.so").touch()
     assert is_installed(f"{tmp_path}/lib*/engine.so", "")
+
+
+@pytest.mark.parametrize(
+    ("script", "text"),
+    [
+        ("bin/serve.py", "import json, redis, beside\nfrom engine.table import rows"),
+        ("src/engine/serve.py", "import engine.table"),
+        ("bin/serve", "#!/usr/bin/python3\nimport engine"),
+        ("bin/serve", "#!/bin/sh\nexec python3 -u -m engine.serve"),
+    ],
+)
+def test_the_projects_packages_that_a_script_imports_are_found(tmp_path, script, text):
+    files = {"src/engine/__init__.py": "import wire", "wire.py": "", "redis.py": "", "bin/beside.py": ""}
+    for name, source in (files | {script: text}).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(source)
+    bundle = Bundle([tmp_path], [tmp_path / "redis.py"])
+    bundle.add(tmp_path / script)
+    assert project_modules(bundle) == {"engine": tmp_path / "src/engine", "wire": tmp_path / "wire.py"}
