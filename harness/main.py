@@ -12,6 +12,7 @@ import gc
 import os
 import signal
 import sys
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any
 
 from .errors import (
@@ -125,9 +126,11 @@ def _run(words: Sequence[str]) -> tuple[str, int]:
     from .compat.forwarding import warnings_shown
     from .errors import HarnessError, UndecidedError, UsageError
     from .plugins.allowed_code import guard
+    from .plugins.loaded_code import one_version
 
     try:
-        with guard(words), warnings_shown():
+        # A bisection tests one version after the other.
+        with guard(words), nullcontext() if words[:1] == ["bisect"] else one_version(), warnings_shown():
             code = command.main(args=current_words(words), prog_name="splitbrain", standalone_mode=False)
     except click.Abort:
         return "Interrupted.", UNKNOWN

@@ -6,7 +6,8 @@ joins gets new ones. Without any worker, or without the scheduler, the campaign 
 stops so that it can be resumed.
 
 Run directories come back zipped, so the machines need no shared disk. They do need the same version of
-splitbrain, and the files that the plan names at the same paths.
+splitbrain, and the files that the plan names at the same paths. A worker loads those anew for each campaign
+(`fresh_process.py`).
 """
 
 from __future__ import annotations
@@ -30,7 +31,9 @@ import msgspec
 from ..errors import UsageError
 from ..report.text import plural
 from ..search.real.records import moved
-from .worker import Done, carry_out, code_of, finished_runs, run_slice, stop_slice
+from .code import code_of
+from .fresh_process import Done
+from .worker import carry_out, finished_runs, run_slice, stop_slice
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator

@@ -26,6 +26,7 @@ from ..support.typed_json import load_text
 from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
+from .code import users_code_of
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .plan_reader import read_plan
@@ -87,6 +88,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     plan, tests = read_plan(path)
     systems = {test.system: registry.find("systems", test.system).value for test in tests}
     revisions = {name: revision_of(system) for name, system in systems.items()}
+    code = users_code_of(tests)
     text = load_text(path, "The campaign file")
     remark = ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
@@ -95,7 +97,8 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     if last is not None:
         record = read_record(last)
         # Systems are named by their absolute paths, which differ between the checkouts of a job.
-        has_same_code = list(record.revisions.values()) == list(revisions.values())
+        has_same_revisions = list(record.revisions.values()) == list(revisions.values())
+        has_same_code = has_same_revisions and record.code in ("", code)
         if not has_ended(last, record):
             if record.plan == text and has_same_code:
                 record = replace(record, source=str(path), file=file, revisions=revisions, ended=None)
@@ -113,6 +116,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
         file=file,
         first=first,
         revisions=revisions,
+        code=code,
         started=started,
         before=last.name if last else None,
         commits=commits_since_campaign(last, systems),
@@ -162,7 +166,7 @@ def conduct(
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
         marks = marks_for_search(campaign.store, campaign.known_until, before=record.started)
-        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks)
+        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks, record.code)
         absences = Absences(folder, host_wait, tell)
         with closing(
             DaskCluster(runs, cluster, cluster_wait, tell)

@@ -41,6 +41,8 @@ class CampaignRecord(Struct, frozen=True, kw_only=True):
     """The first seed."""
     revisions: Mapping[str, str]
     """The revision of each system."""
+    code: str = ""
+    """A digest of the user's code that it tests. Releases up to 0.10.0 recorded none."""
     started: str
     ended: str | None = None
     """When its reports had been written."""

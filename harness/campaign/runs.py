@@ -12,9 +12,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..errors import HarnessError
 from ..findings.known import NO_MARKS, Marks
 from ..plugins import registry
+from ..plugins.loaded_code import keep_one_version
 from ..store.run_journals import RunResult
+from .code import users_code_of
 from .simulated import simulate_one
 
 if TYPE_CHECKING:
@@ -35,9 +38,18 @@ class Runs:
     work: Path
     """Where runs leave their directories."""
     marks: Marks = NO_MARKS
+    code: str = ""
+    """The digest of the user's code that the campaign tests, if that is known."""
 
     def prepare(self) -> Callable[[int], RunResult]:
-        """Return the function from a number to its run, once that is over."""
+        """Return the function from a number to its run, once that is over. It is called in a new process.
+
+        Raises:
+            HarnessError: the code was edited after the campaign had loaded it.
+        """
+        keep_one_version()
+        if self.code and users_code_of(self.tests) != self.code:
+            raise HarnessError("The code under test was edited during the campaign; start it again.")
         return self.carry_out
 
     def seed_of(self, number: int) -> int:

@@ -1,44 +1,31 @@
-"""What runs on the workers of a Dask cluster (`cluster.py`)."""
+"""The tasks of a Dask worker (`cluster.py`). It hands the runs on to a process of theirs."""
 
 from __future__ import annotations
 
-import io
-import tempfile
-import zipfile
-from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
-from functools import cache, lru_cache
+import atexit
+from dataclasses import dataclass, field
 from math import inf
-from pathlib import Path
-from socket import gethostname
 from threading import Lock
 from time import monotonic
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from ..errors import UsageError
-from .code import code_digest
-from .real import Searches, Slice
+from ..errors import HarnessError
+from .fresh_process import Done, FreshProcess
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable
+    from pathlib import Path
 
-    from ..store.run_journals import RunResult
-    from .plan import Test
+    from .real import Slice
     from .runs import Runs
 
 ABANDONED_SECONDS = 90.0
 """A slice ends if its campaign has not asked for its runs for so long."""
-
-
-class Done(NamedTuple):
-    """A finished run. `files` is its zipped directory, under the last two names of its `where`."""
-
-    run: RunResult
-    files: bytes
-
+MAX_PROCESSES = 3
+"""So many campaigns can share a worker without ending each other's processes."""
 
 SIMULATION_LOCK = Lock()
-"""A worker with several threads gains nothing by simulating in all of them."""
+"""A worker has one core to give, however many threads it has."""
 
 
 @dataclass
@@ -48,27 +35,31 @@ class _Outbox:
     runs: list[Done] = field(default_factory=list)
     asked_at: float = field(default_factory=monotonic)
 
+    def is_abandoned(self) -> bool:
+        return monotonic() - self.asked_at > ABANDONED_SECONDS
+
 
 _OUTBOXES: dict[str, _Outbox] = {}
+_PROCESSES: dict[tuple[Path, str], FreshProcess] = {}
+"""By the folder of their campaign and the digest of its code. The one that was used last comes last."""
 
 
 def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
     """Simulate some runs. Raises UsageError if this worker has other code."""
-    with _here(runs, code) as here:
-        return [_carried_out(here, number) for number in numbers]
+    with SIMULATION_LOCK:
+        return [_simulate(runs, code, number) for number in numbers]
 
 
 def run_slice(runs: Runs, code: str, piece: Slice, ticket: str) -> list[Done]:
     """Run a slice, and return all its runs. Raises UsageError if this worker has other code."""
     outbox = _OUTBOXES[ticket] = _Outbox()
     try:
-        with _here(runs, code) as here:
-            _searches_of(runs.work, runs.tests).run_slice(
-                here,
-                piece,
-                report=lambda run: outbox.runs.append(_packed(run)),
-                is_stopped=lambda: monotonic() - outbox.asked_at > ABANDONED_SECONDS,
-            )
+        with SIMULATION_LOCK:
+            for done in _process_for(runs, code).run_slice(runs, piece, outbox.is_abandoned):
+                outbox.runs.append(done)  # at once, since another thread hands them out
+    except HarnessError:
+        if not outbox.runs:
+            raise  # the campaign counts the slice as lost; otherwise it goes on after the last run
     finally:
         del _OUTBOXES[ticket]
     return outbox.runs
@@ -86,51 +77,25 @@ def stop_slice(ticket: str) -> None:
     _OUTBOXES.get(ticket, _Outbox()).asked_at = -inf
 
 
-@lru_cache(maxsize=1)
-def _searches_of(_work: Path, _tests: tuple[Test, ...]) -> Searches:
-    """Return the searches of a campaign, which last until another one comes."""
-    return Searches()
-
-
-@contextmanager
-def _here(runs: Runs, code: str) -> Iterator[Runs]:
-    """Yield the runs with a folder on this machine, once it is their turn.
-
-    Raises:
-        UsageError: it has other code than the machine that asks.
-    """
-    with SIMULATION_LOCK:
-        if _code_here(runs.tests) != code:
-            raise UsageError(
-                f"The worker {gethostname()} has another version of splitbrain, or of a file that the "
-                "campaign names; give all machines the same."
-            )
-        with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
-            yield replace(runs, work=Path(folder))
-
-
-def _carried_out(runs: Runs, number: int) -> Done:
+def _simulate(runs: Runs, code: str, number: int) -> Done:
     try:
-        return _packed(runs.carry_out(number))
-    except Exception as error:  # noqa: BLE001  any error becomes a line of the journal
-        return Done(runs.begun(number, f"{type(error).__name__}: {error}"), b"")
+        return _process_for(runs, code).simulate(runs, number)
+    except HarnessError as error:
+        return Done(runs.begun(number, str(error)), b"")
 
 
-def _packed(run: RunResult) -> Done:
-    if run.where is None:
-        return Done(run, b"")
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
-        for path in Path(run.where).rglob("*"):
-            packed.write(path, path.relative_to(Path(run.where).parents[1]))
-    return Done(run, buffer.getvalue())
+def _process_for(runs: Runs, code: str) -> FreshProcess:
+    process = _PROCESSES.pop((runs.work, code), None)
+    if process is None or not process.is_alive:
+        process = FreshProcess(code)
+    _close_all_but(MAX_PROCESSES - 1)
+    _PROCESSES[runs.work, code] = process
+    return process
 
 
-def code_of(tests: Iterable[Test]) -> str:
-    """Return a digest of all code that runs are made of: this package, and the files that tests name."""
-    named = {word for test in tests for word in (test.system, test.workload, *(test.faults or ())) if word}
-    named |= {promise for test in tests for promise in test.promises}
-    return code_digest(Path(word.rpartition(":")[0]) for word in named if "/" in word)
+def _close_all_but(newest: int) -> None:
+    while len(_PROCESSES) > newest:
+        _PROCESSES.pop(next(iter(_PROCESSES))).close()
 
 
-_code_here = cache(code_of)
+atexit.register(_close_all_but, 0)

@@ -57,6 +57,7 @@ from ..compat.moved import REGISTERED
 from ..errors import HarnessError, UsageError, meant
 from .allowed_code import admit, allow
 from .kinds import KINDS, NODE, is_a, validated
+from .loaded_code import refuse_if_edited
 from .siblings import siblings_of
 from .source_files import declaring, is_ours, is_path, line_of, load_file, package_of, roots_of, source_of
 
@@ -162,9 +163,16 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
 
     Raises:
         UsageError: there is no such thing (the sentence lists the known ones), its file or module can't be
-            loaded, or it lacks something that this kind must have (the sentence names it).
+            loaded, or it lacks something that this kind must have (the sentence names it). Or this
+            process holds an older version of it, and can't load it anew.
     """
-    name = current_name(kind, name)
+    plugin = _find(kind, current_name(kind, name), beside, others)
+    if not is_ours(plugin.value):
+        refuse_if_edited(plugin.value)
+    return plugin
+
+
+def _find(kind: str, name: str, beside: type | Path | None, others: Collection[str]) -> Plugin:
     lent = LENT.get().get((kind, name))
     if lent is not None:
         value = validated(kind, lent, name)

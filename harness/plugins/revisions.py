@@ -10,6 +10,7 @@ from pathlib import Path
 
 from ..errors import UsageError
 from ..support.checkouts import checkout_of, without_repository_variables
+from .loaded_code import forget_on_reload
 from .source_files import is_ours, source_of
 
 _TRUSTED: set[Path] = set()
@@ -101,6 +102,9 @@ def _revision(file: Path) -> tuple[str, str]:
     except UsageError as error:
         return "", f"The commit of {file.name} can't be recorded: {error}"
     return commit + "-dirty" * bool(changes), ""
+
+
+forget_on_reload(_revision.cache_clear)
 
 
 def git(folder: Path, *words: str, seconds: float = 600.0) -> str:

@@ -105,8 +105,9 @@ class _SiblingFinder:
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:  # noqa: ARG002  as finders are called
         return _spec(name, [self.places[name].parent]) if name in self.places else None
 
-    def offer(self, siblings: Mapping[str, Path]) -> bool:
-        contents = {place: [each.read_bytes() for each in code_files(place)] for place in siblings.values()}
+    def offer(self, siblings: Mapping[str, Path], *, as_loaded: bool) -> bool:
+        places = [place for place in siblings.values() if not (as_loaded and place in self._contents)]
+        contents = {place: [file.read_bytes() for file in code_files(place)] for place in places}
         changed = any(self._contents.get(place, now) != now for place, now in contents.items())
         self._contents |= contents
         for name, place in siblings.items():
@@ -131,8 +132,11 @@ def _unload(name: str, place: Path) -> dict[str, ModuleType]:
 _FINDER = _SiblingFinder()
 
 
-def make_importable(siblings: Mapping[str, Path]) -> bool:
-    """Make the siblings importable by name. Return whether one changed, so that all are reloaded."""
+def make_importable(siblings: Mapping[str, Path], *, as_loaded: bool = False) -> bool:
+    """Make the siblings importable by name. Return whether one changed, so that all are reloaded.
+
+    With `as_loaded`, changes are not looked for.
+    """
     if siblings and _FINDER not in sys.meta_path:
         sys.meta_path.append(_FINDER)
-    return _FINDER.offer(siblings)
+    return _FINDER.offer(siblings, as_loaded=as_loaded)

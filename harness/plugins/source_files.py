@@ -9,10 +9,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from .allowed_code import code_files
+from .loaded_code import FILE_MODULE_PREFIX as FILE_MODULE_PREFIX  # noqa: PLC0414  others take it from here
+from .loaded_code import drop_older_bytecode, is_settled, note_loading, settle
 from .siblings import make_importable, siblings_of
-
-FILE_MODULE_PREFIX = "splitbrain_file_"
-"""Begins the module name of a file that was loaded by its path."""
 
 
 def is_ours(value: type) -> bool:
@@ -76,35 +76,51 @@ def roots_of(file: Path) -> list[Path]:
 
 
 def load_file(path: Path) -> Any:
-    """Return the module in a file; one that is part of a package is loaded as such."""
+    """Return the module in a file; one that is part of a package is loaded as such.
+
+    It is loaded anew if it, its package or its siblings have changed (`loaded_code.py`), and only then. A
+    second copy has classes of its own, which `pickle` and `isinstance` tell from those of the first.
+    """
     root, name = package_of(path)
     # A name of its own for each path: a user's `random.py` must not shadow the library's, nor one
     # `mine.py` another.
     import hashlib
 
     alias = f"{FILE_MODULE_PREFIX}{root.stem}_{hashlib.sha256(str(root).encode()).hexdigest()[:12]}"
-    if make_importable(siblings_of(path, root)):
-        _SOURCES.pop(alias, None)
-    module = _loaded(alias, root)
+    siblings = siblings_of(path, root)
+    is_current = alias in sys.modules and (is_settled(root) or _first_file(root) in LOADING)
+    make_importable(siblings, as_loaded=is_current)
+    if not is_current:
+        sources = {
+            file: file.read_bytes() for place in (root, *siblings.values()) for file in code_files(place)
+        }
+        if alias not in sys.modules or _SOURCES.get(alias) != sources:
+            _load(alias, root, sources)
+        settle(root)
+    module = sys.modules[alias]
     inner = name.partition(".")[2]
     return importlib.import_module(f"{alias}.{inner}") if inner else module
 
 
-_SOURCES: dict[str, bytes] = {}
-"""The contents of each single file when it was loaded, by module name."""
+_SOURCES: dict[str, dict[Path, bytes]] = {}
+"""The files of which each module was made when it was loaded, by its name."""
 LOADING: list[Path] = []
 """The files whose top level is being executed."""
 
 
-def _loaded(name: str, root: Path) -> Any:
-    """Load a file, or the package in a folder, under a name. A file is loaded again only if it changed.
+def _first_file(root: Path) -> Path:
+    return root / "__init__.py" if root.is_dir() else root
 
-    A second copy would have classes of its own, which `pickle` and `isinstance` tell from those of the first.
-    """
-    source = b"" if root.is_dir() else root.read_bytes()
-    file, places = (root / "__init__.py", [str(root)]) if root.is_dir() else (root, None)
-    if name in sys.modules and (_SOURCES.get(name) == source or file in LOADING):
-        return sys.modules[name]
+
+def _load(name: str, root: Path, sources: dict[Path, bytes]) -> None:
+    """Load a file, or the package in a folder, under a name, in place of an earlier version."""
+    for loaded in [module for module in sys.modules if module.partition(".")[0] == name]:
+        del sys.modules[loaded]
+    importlib.invalidate_caches()  # the package may have a new module
+    drop_older_bytecode(sources)
+    note_loading(sources)
+    file = _first_file(root)
+    places = [str(root)] if root.is_dir() else None
     spec = importlib.util.spec_from_file_location(name, file, submodule_search_locations=places)
     assert spec is not None
     assert spec.loader is not None
@@ -119,5 +135,4 @@ def _loaded(name: str, root: Path) -> Any:
         raise
     finally:
         LOADING.pop()
-    _SOURCES[name] = source
-    return module
+    _SOURCES[name] = sources

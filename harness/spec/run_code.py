@@ -7,7 +7,6 @@ path. `find_code.py` decides when they are used.
 from __future__ import annotations
 
 import os
-import shutil
 import stat
 import sys
 from contextlib import suppress
@@ -21,6 +20,7 @@ from ..errors import UsageError
 from ..plugins.allowed_code import CODE as CODE  # noqa: PLC0414  it was released here
 from ..plugins.allowed_code import code_files, digest, run_with_copy
 from ..plugins.build_commands import build_command_of
+from ..plugins.loaded_code import source_as_loaded
 from ..plugins.local_files import files_beside
 from ..plugins.source_files import is_ours, is_path, roots_of, source_of
 from ..store.directory import RunDirectory
@@ -72,7 +72,7 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
         mode = file.stat().st_mode
         copy = directory / CODE / path
         copy.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(file, copy)
+        copy.write_bytes(source_as_loaded(file) if file in loaded else file.read_bytes())
         is_executable = bool(mode & stat.S_IXUSR)
         if file in kept or is_executable:
             copy.chmod(mode & 0o777 | 0o600)

@@ -3,6 +3,7 @@
 import datetime as dt
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -18,6 +19,7 @@ from splitbrain.errors import UsageError
 from splitbrain.main import main
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.store.directory import is_run
+from tests.plugins.test_loaded_code import write_pot
 from tests.servers.own_servers import dead_port
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
@@ -195,3 +197,25 @@ def test_a_campaign_continues_on_a_cluster_that_comes_back(dask, monkeypatch, ca
     assert lose_in_mid_campaign(dask, monkeypatch, restart, "90") == 0
     assert "Continuing with 1 worker." in capfd.readouterr().err
     assert_each_run_was_done_once(dask.folder)
+
+
+@pytest.mark.slow
+def test_a_worker_that_outlives_an_edit_tests_the_new_code_and_stops_a_node_that_loops(dask, monkeypatch):
+    def night():
+        (dask.folder / "night.toml").write_text(
+            f'runs = 2\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "{system}"\nfaults = "kill"\n'
+        )
+        return main(["campaign", "night.toml", "--allow=.", "--cluster", f"tcp://127.0.0.1:{dask.port}"])
+
+    monkeypatch.chdir(dask.folder)
+    system = write_pot(dask.folder, 1)
+    assert night() == 0
+    write_pot(dask.folder, 0)
+    assert night() == 1
+    shutil.rmtree(dask.folder / "store")
+    (dask.folder / "pot/switch.py").write_text(
+        "class Loop:\n    def __bool__(self):\n        while True:\n            pass\nLOGS = Loop()\n"
+    )
+    assert night() == 70
+    (summary,) = dask.folder.glob("store/campaigns/*/summary.json")
+    assert "switch.py" in json.loads(summary.read_text())["reason"]

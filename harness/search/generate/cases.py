@@ -26,6 +26,7 @@ from ...backends.sim.environment import Disk, Environment, Network
 from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
 from ...judging.rules.thresholds import PATIENCE_FACTOR
+from ...plugins.loaded_code import forget_on_reload
 from ...simulation.simulate import simulate
 from ...spec.run_spec import RunSpec, is_quick, places
 from .aimed import aim
@@ -84,6 +85,9 @@ def draw_case(system: str, bugs: tuple[str, ...], seed: Seed, *, limits: Limits 
 def surveyed(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """Return the result of `survey`, cached for the process."""
     return survey(system, bugs, limits)
+
+
+forget_on_reload(surveyed.cache_clear)
 
 
 def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:

@@ -1,0 +1,170 @@
+"""The process in which a Dask worker makes the runs of one campaign (`worker.py`).
+
+A worker lives for weeks, and would keep the code of its first night. It also runs its tasks in threads, where
+the simulator's watchdog can't stop a node that loops. So each campaign gets a process of its own there.
+
+That is no child of `multiprocessing`, which the daemons that Dask's nanny starts may not have. It answers
+each request with the runs as they end, and then with None, or with the error for which it refuses them.
+"""
+
+from __future__ import annotations
+
+import io
+import multiprocessing
+import subprocess
+import sys
+import tempfile
+import zipfile
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from multiprocessing.connection import Connection
+from pathlib import Path
+from socket import gethostname
+from time import monotonic
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import HarnessError, UsageError
+from ..plugins.loaded_code import keep_one_version
+from ..support.subcommand import SHUTDOWN_SECONDS
+from ..support.workers import TASK_TIMEOUT_SECONDS
+from .code import code_of
+from .real import Searches, Slice
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ..store.run_journals import RunResult
+    from .runs import Runs
+
+POLL_SECONDS = 0.2
+STOP = "stop"
+
+
+class Done(NamedTuple):
+    """A finished run. `files` is its zipped directory, under the last two names of its `where`."""
+
+    run: RunResult
+    files: bytes
+
+
+class FreshProcess:
+    """A new process for the code with a digest. It ends when it is closed, or when this one ends."""
+
+    def __init__(self, code: str) -> None:
+        self._pipe, there = multiprocessing.Pipe()
+        with there:
+            self._process = subprocess.Popen(  # noqa: S603  this very module
+                [sys.executable, "-c", f"from {__name__} import serve; serve({there.fileno()})"],
+                stdin=subprocess.DEVNULL,
+                pass_fds=[there.fileno()],
+                start_new_session=True,  # so that it can tear its clusters down after a Ctrl-C
+            )
+        self._pipe.send((sys.path, code))
+
+    @property
+    def is_alive(self) -> bool:
+        return self._process.poll() is None
+
+    def simulate(self, runs: Runs, number: int) -> Done:
+        """Make a simulated run. Raises UsageError if it is refused, and HarnessError if the process dies."""
+        deadline = monotonic() + TASK_TIMEOUT_SECONDS
+
+        def kill_if_late() -> None:
+            if monotonic() > deadline:
+                self._process.kill()
+
+        (done,) = self._ask(runs, number, kill_if_late)
+        return done
+
+    def run_slice(self, runs: Runs, piece: Slice, is_stopped: Callable[[], bool]) -> Iterator[Done]:
+        """Yield the runs of a slice as they end. Raises as `simulate` does."""
+
+        def pass_stop_on() -> None:
+            if is_stopped():
+                self._pipe.send(STOP)
+
+        return self._ask(runs, piece, pass_stop_on)
+
+    def close(self) -> None:
+        self._pipe.close()
+        try:
+            self._process.wait(SHUTDOWN_SECONDS)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.wait()
+
+    def _ask(self, runs: Runs, work: int | Slice, waiting: Callable[[], object]) -> Iterator[Done]:
+        try:
+            self._pipe.send((runs, work))
+            while True:
+                while not self._pipe.poll(POLL_SECONDS):
+                    waiting()
+                if not isinstance(answer := self._pipe.recv(), Done):
+                    break
+                yield answer
+        except (EOFError, OSError) as error:
+            self.close()
+            raise HarnessError(
+                f"The process for this run on {gethostname()} died or hung (exit code "
+                f"{self._process.returncode})."
+            ) from error
+        if answer is not None:
+            self.close()  # the next request may find the right files
+            raise UsageError(answer)
+
+
+def serve(descriptor: int) -> None:
+    """Answer the worker's requests until it closes the pipe."""
+    keep_one_version()
+    searches = Searches()
+    is_checked = False
+    with Connection(descriptor) as pipe, suppress(EOFError, ConnectionError):
+        sys.path[:], code = pipe.recv()
+        while True:
+            if (request := pipe.recv()) == STOP:
+                continue  # its slice has ended meanwhile
+            runs, work = request
+            if not is_checked and (refusal := _refusal(runs, code)):
+                pipe.send(refusal)
+                return
+            is_checked = True
+            with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
+                pipe.send(_carry_out(replace(runs, work=Path(folder)), work, searches, pipe))
+
+
+def _refusal(runs: Runs, code: str) -> str:
+    try:
+        if code_of(runs.tests) == code:
+            return ""
+    except UsageError as error:
+        return f"On the worker {gethostname()}: {error}"
+    return (
+        f"The worker {gethostname()} has another version of splitbrain, or of a file that the campaign "
+        "names; give all machines the same."
+    )
+
+
+def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connection) -> str | None:
+    """Send the runs of a request, and return why the rest can't be made, if so."""
+    if isinstance(work, Slice):
+        try:
+            searches.run_slice(runs, work, report=partial(_send, pipe), is_stopped=pipe.poll)
+        except UsageError as error:
+            return str(error)
+        return None
+    try:
+        run = runs.carry_out(work)
+    except Exception as error:  # noqa: BLE001  any error becomes a line of the journal
+        run = runs.begun(work, f"{type(error).__name__}: {error}")
+    _send(pipe, run)
+    return None
+
+
+def _send(pipe: Connection, run: RunResult) -> None:
+    buffer = io.BytesIO()
+    if run.where is not None:
+        with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
+            for path in Path(run.where).rglob("*"):
+                packed.write(path, path.relative_to(Path(run.where).parents[1]))
+    pipe.send(Done(run, buffer.getvalue()))

@@ -1,0 +1,169 @@
+"""Knows which of the user's code this process has loaded, whatever has become of the files since.
+
+A process may outlive an edit, as a notebook does. It must never test the old code as if it were the new:
+
+- A file that is named by its path is loaded anew, with its package and its siblings (`source_files.py`).
+- A module that the user has imported is refused, since we can't replace the classes that the user holds.
+- Within `one_version`, code stays as it was first loaded. So all runs of a command test one version.
+
+Digests of the code, and the copies that runs keep, come from `source_as_loaded`.
+
+Python doesn't record what it has imported. An edit between an import and our first look at that module shows
+only in the module's cached bytecode, and so not at all if there is none.
+"""
+
+from __future__ import annotations
+
+import marshal
+import os
+import sys
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from importlib.machinery import SourceFileLoader
+from importlib.util import cache_from_source
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ..errors import UsageError
+from .siblings import imports_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from types import ModuleType
+
+FILE_MODULE_PREFIX = "splitbrain_file_"
+"""Begins the module name of a file that was loaded by its path."""
+BYTECODE_HEADER_BYTES = 16
+
+_SOURCES: dict[Path, bytes] = {}
+_IMPORTS: dict[str, tuple[object, bytes]] = {}
+"""The specification and the source of each module that the user has imported. A reload makes a new one."""
+_CACHES: list[Callable[[], object]] = []
+_SETTLED: ContextVar[set[object] | None] = ContextVar("_SETTLED", default=None)
+
+
+@contextmanager
+def one_version() -> Iterator[None]:
+    """Compare code with its files only at its first use, until the block ends."""
+    token = _SETTLED.set(set())
+    try:
+        yield
+    finally:
+        _SETTLED.reset(token)
+
+
+def keep_one_version() -> None:
+    """Begin `one_version` for the rest of a worker's life."""
+    if _SETTLED.get() is None:
+        _SETTLED.set(set())
+
+
+def is_settled(code: object) -> bool:
+    """Return whether `settle` was called for a file or a class within this `one_version`."""
+    return code in (_SETTLED.get() or ())
+
+
+def settle(code: object) -> None:
+    """Take note that a file or a class is up to date."""
+    if (settled := _SETTLED.get()) is not None:
+        settled.add(code)
+
+
+def source_as_loaded(file: Path) -> bytes:
+    """Return what a file held when it was loaded. One that never was is read now."""
+    return _SOURCES[file] if file in _SOURCES else file.read_bytes()
+
+
+def note_loading(sources: Mapping[Path, bytes]) -> None:
+    """Take note that some files are about to be executed, or have been."""
+    if any(_SOURCES.get(file, source) != source for file, source in sources.items()):
+        for clear in _CACHES:
+            clear()
+    _SOURCES.update(sources)
+
+
+def forget_on_reload(clear: Callable[[], object]) -> None:
+    """Have a cache cleared whenever code is loaded anew."""
+    _CACHES.append(clear)
+
+
+def drop_older_bytecode(files: Iterable[Path]) -> None:
+    """Python compares whole seconds and sizes, so it would take that for a file that was edited quickly."""
+    for file in files:
+        with suppress(OSError, NotImplementedError):
+            bytecode = Path(cache_from_source(file))
+            if bytecode.stat().st_mtime_ns <= file.stat().st_mtime_ns:
+                bytecode.unlink()
+
+
+def refuse_if_edited(value: type) -> None:
+    """Raise UsageError if a class is made of a module that was edited after the user had imported it."""
+    if is_settled(value):
+        return
+    for module in imported_modules(value):
+        file = Path(module.__file__ or "").resolve()
+        source = file.read_bytes()
+        spec, imported = _IMPORTS.get(module.__name__, (None, b""))
+        if imported != source if spec is module.__spec__ else _has_other_bytecode(module, source):
+            raise UsageError(
+                f"{file} was edited after this process had imported it, so the old code would be tested. "
+                f"Restart the process, or call importlib.reload on {module.__name__} and on what imports it."
+            )
+        _IMPORTS[module.__name__] = module.__spec__, source
+        note_loading({file: source})
+    settle(value)
+
+
+def imported_modules(value: type) -> list[ModuleType]:
+    """Return the user's modules of which a class is made, and that Python's own import has loaded."""
+    roles: Any = getattr(value, "roles", None)
+    nodes = [getattr(role, "node", None) for role in roles.values()] if isinstance(roles, dict) else []
+    classes = (base for part in (value, *nodes) if isinstance(part, type) for base in part.__mro__)
+    waiting = [base.__module__ for base in classes]
+    own_packages = {name.partition(".")[0] for name in (value.__module__, *waiting)}
+    found: dict[str, ModuleType] = {}
+    while waiting:
+        name = waiting.pop()
+        module = sys.modules.get(name)
+        if module is not None and name not in found and _is_users(module, own_packages):
+            found[name] = module
+            waiting += _names_imported_by(module)
+    return [module for module in found.values() if _is_plain_import(module)]
+
+
+def _is_users(module: ModuleType, own_packages: set[str]) -> bool:
+    package = getattr(module, "__name__", "").partition(".")[0]
+    file = Path(vars(module).get("__file__") or "")
+    if package == "splitbrain" or package in sys.stdlib_module_names or not file.is_file():
+        return False
+    return package in own_packages or {"site-packages", "dist-packages"}.isdisjoint(file.parts)
+
+
+def _is_plain_import(module: ModuleType) -> bool:
+    """A script and a module that pytest has rewritten are the test itself, and not what it tests."""
+    is_ours_to_load = module.__name__.startswith(FILE_MODULE_PREFIX)
+    return not is_ours_to_load and type(getattr(module.__spec__, "loader", None)) is SourceFileLoader
+
+
+def _names_imported_by(module: ModuleType) -> Iterator[str]:
+    """Yield every name that one of its imports may mean, relative or not, and the packages above those."""
+    own = module.__name__.split(".")
+    for name in imports_of(Path(module.__file__ or ""), relative=True):
+        for depth in range(len(own) + 1):
+            parts = [*own[:depth], *name.split(".")]
+            yield from (".".join(parts[:length]) for length in range(1, len(parts) + 1))
+
+
+def _has_other_bytecode(module: ModuleType, source: bytes) -> bool:
+    """An import leaves the bytecode that it has run, if it may write that."""
+    bytecode = Path(vars(module).get("__cached__") or "")
+    file = Path(module.__file__ or "")
+    with suppress(OSError, ValueError, EOFError):
+        may_write = not sys.dont_write_bytecode and os.access(bytecode.parent, os.W_OK)
+        if may_write and bytecode.is_file() and bytecode.stat().st_mtime_ns < file.stat().st_mtime_ns:
+            imported = marshal.loads(bytecode.read_bytes()[BYTECODE_HEADER_BYTES:])  # noqa: S302  it has been run
+            try:
+                return bool(imported != compile(source, file, "exec", dont_inherit=True))
+            except SyntaxError:
+                return True
+    return False
