@@ -437,6 +437,7 @@ def _invalid(
     """Turn witnesses into violations, and the first one into the certificate."""
     from .certificates import of_witness
     from .explain.evidence import WitnessEvidence
+    from .explain.workload_words import in_workload_words
 
     history = question.history
     violations = []
@@ -445,7 +446,11 @@ def _invalid(
         evidence = WitnessEvidence(history, question.model, witness, key_named=question.keyed)
         nearby = evidence.nearby_writes(key.calls, kinds)
         cited = {"cited_operations": nearby} if nearby else {}
-        violations.append(Violation(KIND, evidence.summary(), evidence.to_json() | cited))
+        violation = Violation(KIND, evidence.summary(), evidence.to_json() | cited)
+        opening = witness.kinds.values[witness.kinds.initial]
+        violations.append(
+            in_workload_words(violation, history, question.model, opening, keyed=question.keyed)
+        )
     capped = f", {len(violations)} of them with a witness" if len(violations) < invalid_keys else ""
     more = f" ({invalid_keys} keys are invalid{capped})" if invalid_keys > 1 else ""
     return replace(

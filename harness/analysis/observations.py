@@ -10,6 +10,7 @@ try out a format, and Jepsen's counter test, whose own checker passes it.
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import compress
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +18,7 @@ from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
+from splitbrain.histories.dialects.vocabulary import kind_of
 from splitbrain.histories.errors import Caveat
 from splitbrain.histories.history import FAIL, INFO, OK
 
@@ -191,3 +193,18 @@ def _is_never_changed(history: History, initial: Any) -> bool:
         if any(each not in EMPTY and not same(each, initial) for each in found):
             return False
     return True
+
+
+def error_of_every_write(history: History) -> str:
+    """Return a sentence that quotes the commonest error of the writes, if none of them succeeded."""
+    is_write = [kind_of(function) != "read" for function in history.functions]
+    writes = [index for index, function in enumerate(history.f) if is_write[function]]
+    if any(history.status[index] == OK for index in writes):
+        return ""
+    errors = Counter(show(history.errors[index]) for index in writes if history.errors.get(index) is not None)
+    if not errors:
+        return ""
+    [(error, count)] = errors.most_common(1)
+    functions = listed(sorted({history.functions[history.f[index]] for index in writes}), "or")
+    how_many = "Each" if count == len(writes) else f"{count:,} of the {len(writes):,}"
+    return f"No {functions} succeeded. {how_many} ended with the error {error}."

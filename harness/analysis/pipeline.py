@@ -17,7 +17,7 @@ from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
-from ..verdict import Verdict, conclude, failed
+from ..verdict import Cause, Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
 from .interpretations.engine import reconsider
@@ -29,7 +29,7 @@ from .loading import (
     refuse_unused_options,
     with_remembered,
 )
-from .observations import require_observations, unjudged_results
+from .observations import error_of_every_write, require_observations, unjudged_results
 from .options import READING, CheckKeywords, CheckOptions, parse_initial
 from .options import remember as remember_options
 
@@ -283,6 +283,8 @@ def _completed(result: CheckResult, case: HistoryToDecide) -> CheckResult:
     """Add advice to an unknown verdict, and to a certificate the options and guesses that it rests on."""
     if result.valid == "unknown":
         advice = next((sentence for words, sentence in ADVICE.items() if words in result.reason), "")
+        if result.cause != Cause.NOT_DECIDED and not result.offers:
+            advice = error_of_every_write(case.history) or advice
         return replace(result, reason=f"{result.reason} {advice}".rstrip())
     log = case.history.log
     rests_on = {"reading": case.options.stated(READING), "read_as": log and log.reading.summary()}

@@ -122,7 +122,7 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
         return _anomaly(str(evidence["anomaly"]))
     if is_alone(evidence) and evidence.get("value_from") in BY_SOURCE:
         return BY_SOURCE[evidence["value_from"]]
-    return _wrong_answer(evidence) if kind == "LIN" else ""
+    return str(evidence.get("title") or _wrong_answer(evidence)) if kind == "LIN" else ""
 
 
 def _crash(evidence: Mapping[str, Any]) -> str:
@@ -174,7 +174,9 @@ def is_alone(evidence: Mapping[str, Any]) -> bool:
 def missed_a_write(evidence: Mapping[str, Any]) -> bool:
     """Return whether the witness is a read or a cas that did not find what an earlier operation had left."""
     blamed = _blamed(evidence)
-    if blamed is None or blamed.get("f") not in (*READS, "cas") or has_repeated_value(evidence):
+    if blamed is None or blamed.get("f") not in (*READS, "cas"):
+        return False
+    if "title" in evidence or has_repeated_value(evidence):
         return False
     operations = evidence["operations"]
     has_earlier = any(0 < (op.get("complete") or 0) < blamed["position"] for op in operations)

@@ -129,11 +129,17 @@ def _shape(evidence: Mapping[str, Any]) -> str:
     if "errors" in evidence:
         error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]
         return " ".join([*evidence.get("refused", ()), *WORD.findall(error[:ERROR_CHARACTERS])[:ERROR_WORDS]])
-    operations = [*evidence.get("operations", ()), *evidence.get("cited_operations", ())]
+    operations = _operations(evidence)
     stuck = evidence.get("stuck", (evidence.get("cut") or {}).get("stuck"))
     blamed = [_outcome(operation) for operation in operations if operation["position"] == stuck]
     others = {operation.get("f") for operation in operations if operation["position"] != stuck}
     return " ".join([*blamed, *sorted(map(str, others.difference(WRITES, ("read", "get"))))])
+
+
+def _operations(evidence: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """What is cited only to retell a violation in its workload's words has no part in a finding's ID."""
+    cited = () if "title" in evidence else evidence.get("cited_operations", ())
+    return [*evidence.get("operations", ()), *cited]
 
 
 def _outcome(operation: Mapping[str, Any]) -> str:
@@ -146,7 +152,7 @@ def _outcome(operation: Mapping[str, Any]) -> str:
 
 def _seen(evidence: Mapping[str, Any], history: History) -> int | None:
     """Return the time by which the operations of a violation had ended, or else the time that it states."""
-    operations = (*evidence.get("operations", ()), *evidence.get("cited_operations", ()))
+    operations = _operations(evidence)
     indices = [bisect_left(history.invoke, operation["position"]) for operation in operations]
     shown = [history[index] for index in indices if index < len(history)]
     ends = [op.end_time if op.status == "ok" else op.time for op in shown]

@@ -88,7 +88,7 @@ def test_a_hard_key_is_put_off_until_the_others_are_decided():
     result = check_linearizable(
         build_history(lines), OverdraftBank, initial={}, timeout=600, clock=lambda: next(ticks) / 10
     )
-    assert result.reason.startswith('Key "easy" is not linearizable')
+    assert result.reason.startswith('The balances of key "easy"')
     assert next(ticks) < 600
 
 

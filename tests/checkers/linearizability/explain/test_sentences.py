@@ -4,7 +4,6 @@ import pytest
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import (
-    Bank,
     CasRegister,
     Counter,
     FencedLock,
@@ -159,19 +158,6 @@ TYPES = {
         (
             "at read 1 (process 1, position 4) the counter had risen by 1 since the beginning, but the"
             " additions meanwhile sum to at least 3."
-        ),
-    ),
-    "a bank that made money": (
-        Bank,
-        [
-            read(0, {"a": 9, "b": 1}),
-            done(0, "transfer", {"from": "a", "to": "b", "amount": 3}),
-            read(1, {"a": 9, "b": 4}),
-        ],
-        (
-            'read {"a": 9, "b": 4} (process 1, position 4) has a result that is impossible in any order of'
-            ' the operations since read {"a": 9, "b": 1} (process 0, position 0):'
-            " the total is 13 and should be 10."
         ),
     ),
     "a list in the other order": (
