@@ -1,0 +1,189 @@
+"""Pairs the lines of a history's nemesis into faults, each with its beginning and its end.
+
+Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only steps with names, so:
+
+- Jepsen logs each step twice, when it begins and when it has completed. Both lines are one step.
+- A fault is on until a later step ends it on its nodes, or else to the end of the history. A step that names
+  nodes ends the fault only on those; one that names none ends it everywhere.
+- Names say which step ends which fault (`ends`). A step that is known neither to last nor to be ended by
+  anything, such as `leave`, is over once it has completed.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+ENDED_BY = {
+    "start": ("kill", "crash"),
+    "restart": ("kill", "crash", "stop"),
+    "resume": ("pause",),
+    "unpause": ("pause",),
+    "heal": ("partition", "isolate", "split"),
+    "reset": ("bump", "strobe", "skew"),
+}
+"""By the verb of a step, the verbs of the faults that it ends."""
+LASTING = frozenset({"start", "kill", "pause", "partition", "isolate", "split", "bump", "strobe", "skew"})
+"""The verbs of faults that don't end by themselves."""
+OF_PROCESSES = frozenset({"node", "nodes", "process", "processes", "db", "server", "all"})
+"""Nouns that say no more than that a verb is about the nodes, as in `kill-node`."""
+USUAL_NODE = re.compile(r"n\d+")
+
+
+class Step(NamedTuple):
+    """A step of the nemesis, by the positions and times of its two lines. `values` are theirs."""
+
+    name: str
+    position: int
+    time: int | None
+    completed_position: int
+    completed_time: int | None
+    values: Sequence[Any]
+
+    def nodes(self, cluster: Collection[str]) -> list[str]:
+        """Return the nodes that it names. Without a known `cluster`, these are called n1, n2 and so on."""
+        for value in self._naming_values():
+            words = dict.fromkeys(re.findall(r"[\w.-]+", str(value)))
+            if named := [
+                word for word in words if (word in cluster if cluster else USUAL_NODE.fullmatch(word))
+            ]:
+                return sorted(named)
+        return []
+
+    def _naming_values(self) -> Iterator[Any]:
+        """The completion says whom a step hit, by its keys if it is a map from node to result."""
+        for value in reversed(self.values):
+            yield list(value) if isinstance(value, dict) else value
+            yield value
+
+
+class Fault(NamedTuple):
+    """A fault on some `nodes`, which are none if unknown. `end` is None if nothing ended it."""
+
+    begin: Step
+    end: Step | None
+    nodes: Sequence[str] = ()
+
+    @property
+    def name(self) -> str:
+        """Its kind, such as `partition`."""
+        return self.begin.name.removeprefix("start-")
+
+
+def faults_of(nemesis: Sequence[Mapping[str, Any]], cluster: Collection[str] = ()) -> list[Fault]:
+    """Return the faults in the order in which they began. `cluster` are the names of the nodes, if known."""
+    has_phases = any(isinstance(line.get("value"), dict) and "phase" in line["value"] for line in nemesis)
+    faults = _by_phase(nemesis) if has_phases else _by_name(list(_steps(nemesis)), cluster)
+    return sorted(faults, key=lambda fault: fault.begin.position)
+
+
+def _step(first: Mapping[str, Any], last: Mapping[str, Any]) -> Step:
+    time, completed = (line["time"] if isinstance(line.get("time"), int) else None for line in (first, last))
+    values = (first.get("value"), last.get("value"))
+    return Step(str(first.get("f")), first["position"], time, last["position"], completed, values)
+
+
+def _by_phase(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Fault]:
+    begun: dict[str, Step] = {}
+    for line in nemesis:
+        fields = line["value"] if isinstance(line.get("value"), dict) else {}
+        identity = str(fields.get("id"))
+        step = _step(line, line)
+        if fields.get("phase") == "begin":
+            begun[identity] = step
+        elif fields.get("phase") == "end" and identity in begun:
+            yield Fault(begun.pop(identity), step)
+        else:
+            yield Fault(step, step)
+    yield from (Fault(step, None) for step in begun.values())
+
+
+def _steps(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Step]:
+    waiting = None
+    for line in nemesis:
+        if waiting is not None and waiting.get("f") == line.get("f"):
+            yield _step(waiting, line)
+            waiting = None
+            continue
+        if waiting is not None:
+            yield _step(waiting, waiting)
+        waiting = line
+    if waiting is not None:
+        yield _step(waiting, waiting)
+
+
+def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]:
+    names = {step.name for step in steps}
+    lasting = {name for name in names if _lasts(name, names)}
+    on: list[Fault] = []
+    for step in steps:
+        nodes = step.nodes(cluster)
+        hit = [fault for fault in on if ends(step.name, fault.begin.name)]
+        for fault in hit:
+            on.remove(fault)
+            # Healing the network is for all links, whichever nodes report it.
+            is_partial = bool(nodes) and not _is_of_network(fault.begin)
+            spared = [node for node in fault.nodes if is_partial and node not in nodes]
+            if not spared or len(spared) < len(fault.nodes):
+                yield Fault(fault.begin, step, [node for node in fault.nodes if node not in spared])
+            if spared:
+                on.append(fault._replace(nodes=spared))
+        if not hit and step.name in lasting:
+            on.append(Fault(step, None, nodes))
+        elif not hit and not _is_no_fault(step.name, names):
+            yield Fault(step, step, nodes)
+    yield from on
+
+
+def _is_of_network(step: Step) -> bool:
+    """Older tests call a partition just `start`, and only its value tells what it is."""
+    return bool(re.search(r"partition|isolate|split|Cut off", f"{step.name} {step.values[-1]}"))
+
+
+def _lasts(name: str, names: Collection[str]) -> bool:
+    if any(ends(other, name) for other in names):
+        return True
+    return not LASTING.isdisjoint(_words(name)) and not _is_no_fault(name, names)
+
+
+def _is_no_fault(name: str, names: Collection[str]) -> bool:
+    """Return whether a step only looks at the system, or only ends faults, even if none is on."""
+    words = _words(name)
+    is_remedy = not {"resume", "unpause", "heal", "reset"}.isdisjoint(words)
+    is_stop = words[0] == "stop" and OF_PROCESSES.isdisjoint(words)
+    is_start_of_nodes = words[0] == "start" and not OF_PROCESSES.isdisjoint(words)
+    is_check = words[0] == "check"
+    return is_check or is_remedy or is_stop or is_start_of_nodes or any(ends(name, other) for other in names)
+
+
+def _words(name: str) -> list[str]:
+    return re.split(r"[-_ ]", name.lower())
+
+
+def ends(step: str, fault: str) -> bool:
+    """Return whether a step ends the fault that another began, wherever in their names the verbs stand.
+
+    `stop-X` and `reset-X` end what is named after X. Any other verb ends those of `ENDED_BY`, unless the two
+    names have different subjects: `quorum-resume` ends `quorum-pause`, and not `leader-pause`.
+    """
+    verb, *subject = _words(step)
+    words = _words(fault)
+    if step == fault or words[0] == "check":
+        return False
+    if verb == "stop" and not subject:
+        return fault == "start" or words[0] in ENDED_BY["heal"]
+    is_of_processes = not OF_PROCESSES.isdisjoint(subject)
+    if verb in ("stop", "reset") and subject and not is_of_processes and set(subject) <= set(words):
+        return words[0] not in ("stop", "reset")
+    for remedy in ENDED_BY.keys() & {verb, *subject}:
+        harms = {*ENDED_BY[remedy], *["stop"] * (remedy == "start" and is_of_processes)}
+        if harms.isdisjoint(words) or (words[0] == "stop" and OF_PROCESSES.isdisjoint(words)):
+            continue
+        ours = {verb, *subject} - {remedy} - OF_PROCESSES
+        theirs = set(words) - harms - OF_PROCESSES - {"start"}
+        if not ours or ours == theirs or remedy == "heal":
+            return True
+    return False
