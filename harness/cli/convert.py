@@ -30,6 +30,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     """
     from ..analysis.asking_by_file import question_with_file
     from ..analysis.converting import question_before_converting, what_is_left_out
+    from ..report.documents.verdict import Conclusion
     from ..report.text import terminal_width
     from ..report.verdict import headline
 
@@ -46,11 +47,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     if question := question_before_converting(history, asked):
         text, offers = question
         text = question_with_file(text, offers, history, file)
-        verdict = {
-            "valid": "unknown",
-            "reason": f"{out} was not written. {text}",
-            "offers": map(vars, offers),
-        }
+        verdict = Conclusion(reason=f"{out} was not written. {text}", offers=tuple(offers))
         click.echo("\n".join(headline(verdict, terminal_width())))
         return UNKNOWN
     with writing(out), out.open("w", encoding="utf-8") as target:

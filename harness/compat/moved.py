@@ -303,6 +303,8 @@ MOVED = {
         "report.narrative.faults_and_notes:describe_node_event"
     ),
     "report.race": "sweep.report.race",
+    "report.real_story": "report.story.build report.story.rows",
+    "report.real_story:RealStory": "report.story.rows:FailureStory",
     "report.spacetime.marks:draw_lives": "report.spacetime.marks:draw_node_events",
     "report.sweep": "sweep.report.summary",
     "report.witness.view:Event": "report.witness.view:WitnessEvent",

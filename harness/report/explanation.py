@@ -6,6 +6,8 @@ import shlex
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.isolation.levels import DEFAULT, LEVELS, OF_REGISTERS
 from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATES
@@ -13,7 +15,10 @@ from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
 from ..verdict import Cause
-from .real_story import story_of
+from .documents.evidence import StoredViolation
+from .documents.reading import Json, typed
+from .documents.verdict import StoredVerdict
+from .story.build import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap
 from .verdict import every_violation, headline, indented, joined, limits, what_was_tested
 from .witness.labels import label_of
@@ -37,28 +42,29 @@ OWN_MODEL = "`splitbrain verify` can't re-check this verdict: it supports only t
 LIMIT_ADVICE = "A higher limit (--time-limit, --max-memory) may help."
 
 
-def paragraph(verdict: Mapping[str, Any], *, with_proof: bool = True) -> str:
+def paragraph(verdict: StoredVerdict | Json, *, with_proof: bool = True) -> str:
     """Summarise a verdict in one paragraph: the contradiction, the proof, or why it is undecided.
 
     With `with_proof`, a pass also names its certificate.
     """
-    if verdict["valid"] is True:
-        weaker = [check["checker"] for check in verdict["checks"] if check["checker"] in WEAKER_CHECKERS]
+    verdict = typed(StoredVerdict, verdict)
+    if verdict.valid is True:
+        weaker = [check.checker for check in verdict.checks if check.checker in WEAKER_CHECKERS]
         proof = [where_the_proof_is(verdict)] if with_proof else []
-        return " ".join([verdict["reason"], *([] if weaker else [LINEARIZATION_DEFINITION]), *proof])
-    if verdict["valid"] == "unknown":
-        is_limited = any(check.get("cause") == Cause.NOT_DECIDED for check in verdict["checks"])
+        return " ".join([verdict.reason, *([] if weaker else [LINEARIZATION_DEFINITION]), *proof])
+    if verdict.valid == "unknown":
+        is_limited = any(check.cause == Cause.NOT_DECIDED for check in verdict.checks)
         budget = f" {LIMIT_ADVICE}" if is_limited else ""
-        return f"{verdict['reason']}{budget} {UNKNOWN_DEFINITION}"
-    first, *others = verdict["violations"] or [{"summary": verdict["reason"]}]
-    story = list((first.get("evidence") or {}).get("explanation", ()))
+        return f"{verdict.reason}{budget} {UNKNOWN_DEFINITION}"
+    first, *others = verdict.violations or [StoredViolation(summary=verdict.reason)]
+    story = list(map(str, first.evidence.explanation))
     steps = story if len(story) <= MAX_PARAGRAPH_STEPS else story[-2:]
     more = f"There {'is' if len(others) == 1 else 'are'} {plural(len(others), 'more violation')}."
-    return " ".join([first["summary"], *steps, *([more] if others else [])])
+    return " ".join([first.summary, *steps, *([more] if others else [])])
 
 
 def render_explanation(
-    verdict: Mapping[str, Any],
+    verdict: StoredVerdict | Json,
     history: History | None = None,
     proof: Mapping[str, Any] | None = None,
     *,
@@ -66,11 +72,12 @@ def render_explanation(
     colour: bool | None = None,
 ) -> str:
     """Return a verdict with its whole evidence. `history` and `proof` show the order of a valid history."""
+    verdict = typed(StoredVerdict, verdict)
     width = terminal_width() if width is None else width
     tested = [*what_was_tested(verdict, width, verbose=False), *limits(verdict, width, verbose=False)]
-    if verdict.get("violations"):
-        evidence = [each.get("evidence") or {} for each in verdict["violations"]]
-        cites = any(each.get("operations") or each.get("cited_operations") for each in evidence)
+    if verdict.violations:
+        evidence = [each.evidence for each in verdict.violations]
+        cites = any(each.operations or each.cited_operations for each in evidence)
         if cites and not (history is not None and history.by_line):
             tested += wrap(POSITIONS, width)
         sections = every_violation(verdict, headline(verdict, width, colour=colour), width)
@@ -78,49 +85,46 @@ def render_explanation(
         told = [*wrap(story.heading, width), *indented(story.lines())] if story else []
         cycles = further_cycles(verdict, history, width) if history is not None else []
         return joined([*sections, cycles, told, [*tested, *_proof_lines(verdict, width)]])
-    head = headline({**verdict, "reason": paragraph(verdict, with_proof=False)}, width, colour=colour)
-    if verdict["valid"] is not True:
+    head = headline(replace(verdict, reason=paragraph(verdict, with_proof=False)), width, colour=colour)
+    if verdict.valid is not True:
         return joined([[*head, *indented(tested)]])
     order = list(_orders(history, proof, width)) if history is not None and proof is not None else []
     return joined([[*head, *indented(tested)], order, _proof_lines(verdict, width)])
 
 
-def further_cycles(verdict: Mapping[str, Any], history: History, width: int) -> list[str]:
+def further_cycles(verdict: StoredVerdict | Json, history: History, width: int) -> list[str]:
     """Explain the anomalies of transactions beyond the one of each class that the checker reports."""
     from .witness.further import SECONDS_IF_ASKED, anomalies_of
 
-    anomalies = anomalies_of(verdict, history, SECONDS_IF_ASKED)
+    anomalies = anomalies_of(typed(StoredVerdict, verdict), history, SECONDS_IF_ASKED)
     lines = []
     if anomalies:
         for violation in anomalies.further:
-            lines += wrap(f"Also: {violation['summary']}", width, rest=GAP)
-            for sentence in violation["evidence"].get("explanation", ()):
-                lines += wrap(sentence, width, f"{GAP}- ")
+            lines += wrap(f"Also: {violation.summary}", width, rest=GAP)
+            for sentence in violation.evidence.explanation:
+                lines += wrap(str(sentence), width, f"{GAP}- ")
     if anomalies and not anomalies.is_all:
         lines.append("The history may have more anomalies than these.")
     return lines
 
 
-def _proof_lines(verdict: Mapping[str, Any], width: int) -> list[str]:
+def _proof_lines(verdict: StoredVerdict, width: int) -> list[str]:
     """Return the commands that re-check a run's verdict; for a file, how to get its certificate."""
-    proofs = [
-        each["certificate"]
-        for each in verdict["checks"]
-        if each.get("certificate") and each["valid"] == verdict["valid"]
-    ]
-    if not verdict.get("run") or not proofs or where_the_proof_is(verdict) == OWN_MODEL:
+    proofs = [each.certificate for each in verdict.checks if each.certificate and each.valid == verdict.valid]
+    if not verdict.run or not proofs or where_the_proof_is(verdict) == OWN_MODEL:
         return wrap(where_the_proof_is(verdict), width)
-    run = str(verdict["run"])
+    run = str(verdict.run)
     return [f"verify: splitbrain verify {shlex.quote(f'{run}/{each}')} {shlex.quote(run)}" for each in proofs]
 
 
-def where_the_proof_is(verdict: Mapping[str, Any]) -> str:
+def where_the_proof_is(verdict: StoredVerdict | Json) -> str:
     """Say where the certificate is, or how to get it."""
-    file = verdict.get("run") or verdict.get("file")
-    certificates = [check["certificate"] for check in verdict["checks"] if check.get("certificate")]
-    if "model" in verdict and verdict["model"] not in (*MODELS, *WORKLOADS, PREDICATES):
+    verdict = typed(StoredVerdict, verdict)
+    file = verdict.run or verdict.file
+    certificates = [check.certificate for check in verdict.checks if check.certificate]
+    if verdict.model not in ("", *MODELS, *WORKLOADS, PREDICATES):
         return OWN_MODEL
-    if verdict.get("run") and certificates:
+    if verdict.run and certificates:
         paths = " and ".join(f"{file}/{each}" for each in certificates)
         return f"Certificates for `splitbrain verify`: {paths}."
     if certificates:
@@ -136,13 +140,13 @@ def _orders(history: History, proof: Mapping[str, Any], width: int) -> Iterator[
         keys = [{"order": proof["order"]}]
     if keys:
         yield "The order that proves this pass begins with these operations (and their positions):"
-    for each in keys[:MAX_KEYS]:
-        order = each["order"]
+    for of_key in keys[:MAX_KEYS]:
+        order = of_key["order"]
         named = bool(proof.get("keyed"))
         calls = [_label(history, position, key_told=named) for position in order[:MAX_CALLS_PER_KEY]]
         more = len(order) - len(calls)
         rest = [f"and {more:,} more"] if more > 0 else []
-        name = f"{GAP}{printable(as_json(each['key']))}: " if named else GAP
+        name = f"{GAP}{printable(as_json(of_key['key']))}: " if named else GAP
         yield from wrap(", ".join([*calls, *rest]), width, name)
     if len(keys) > MAX_KEYS:
         yield f"{GAP}and {plural(len(keys) - MAX_KEYS, 'more key')}"

@@ -6,10 +6,11 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..findings.fingerprint import title_of_run
 from ..findings.titles import title_of
 from ..search.verdict import article
 from .coverage import render_coverage
+from .documents.reading import Json, typed
+from .documents.verdict import StoredVerdict
 from .progress import LOG_LINE_SECONDS, LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
@@ -120,17 +121,14 @@ def render_crashes(verdict: Mapping[str, Any], first: Mapping[str, Any] | None =
 def with_found(
     head: Sequence[str],
     found: Mapping[str, Any],
-    run: Mapping[str, Any] | None,
+    run: StoredVerdict | Json | None,
     rest: Sequence[Sequence[str]],
     width: int,
 ) -> str:
     """Show what a search found by the witness in its run's verdict; without one, by its summary."""
-    violations = (run or {}).get("violations", ())
-    of_its_kind = [violation for violation in violations if violation["kind"] == found["kind"]]
-    context = (run or {}).get("context")
-    return with_witness(
-        head, next(iter(of_its_kind), found), context, rest, width, title=title_of_run(violations)
-    )
+    run = typed(StoredVerdict, run or {})
+    of_its_kind = (violation for violation in run.violations if violation.kind == found["kind"])
+    return with_witness(head, next(of_its_kind, found), run.context, rest, width, title=run.title)
 
 
 def _commands(file: str | None) -> list[str]:

@@ -12,10 +12,12 @@ from ..findings.catalog import OPEN_STATES, Sighting
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
+from .documents.reading import typed
+from .documents.verdict import StoredVerdict
 from .findings import bisect_command, folder_of, heading_of, night_in_words, rows_of, sighting, state_of
 from .stored_story import read_story
 from .text import clock
-from .witness.page import section_of
+from .witness.page import Section, section_of
 from .witness.view import POSITIONS
 
 if TYPE_CHECKING:
@@ -39,7 +41,7 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
         "id": finding.id,
         "state": state_of(finding),
         "wanting": finding.state in OPEN_STATES,
-        "sentence": violation["witness"].summary if violation else finding.sentence,
+        "sentence": violation.witness.summary if violation else finding.sentence,
         "facts": [("ID", finding.id), *(row for row in rows_of(finding) if row[0] != "state")],
         "violation": violation,
         "positions": POSITIONS,
@@ -59,12 +61,12 @@ def folder_in_store(store: Path, finding: Finding) -> Path | None:
     return folder if folder is not None and folder.resolve().is_relative_to(store.resolve()) else None
 
 
-def _witness(run: Path, kind: str) -> dict[str, Any] | None:
+def _witness(run: Path, kind: str) -> Section | None:
     with suppress(UsageError):  # the rest of the page is still of use
-        verdict = RunDirectory(run).read("verdict.json")
-        for violation in verdict.get("violations", ()):
-            if violation["kind"] == kind:
-                return section_of(violation, verdict.get("context"), "v1")
+        verdict = typed(StoredVerdict, RunDirectory(run).read("verdict.json"))
+        for violation in verdict.violations:
+            if violation.kind == kind:
+                return section_of(violation, verdict.context, "v1")
     return None
 
 

@@ -13,10 +13,12 @@ from array import array
 from base64 import b64encode
 from bisect import bisect_left
 from itertools import accumulate, pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.history import LAST, NEVER, NO_TIME, STATUSES
+from splitbrain.histories.nemesis import faults_of
 
+from .documents.evidence import ShownOperation
 from .text import as_json, clock, printable, shorten
 from .witness.labels import label_of
 
@@ -35,15 +37,17 @@ DATES_FROM = 10**18
 """Nanoseconds since 1970 in the year 2001."""
 MAX_LAG_SHARE = 0.05
 MIN_NANOSECONDS = 10**6
-ENDED_BY = {
-    "stop": ("start",),
-    "start": ("kill",),
-    "restart": ("kill", "crash"),
-    "resume": ("pause",),
-    "heal": ("partition", "isolate"),
-}
-"""By step of a nemesis, the faults that it ends. `stop-X` and `reset-X` end those whose name ends in X."""
 _WIDTHS = ((1, "B"), (2, "H"), (4, "I"), (8, "Q"))
+
+
+class FaultSpan(NamedTuple):
+    """A fault with the positions and times of its begin and end. Those of one that never ended are None."""
+
+    name: str
+    begin: int
+    end: int | None
+    began: int | None
+    ended: int | None
 
 
 def pack(numbers: Sequence[int]) -> dict[str, Any]:
@@ -101,7 +105,7 @@ def history_data(
         # None: each has a label of its own, in order.
         "label": None if len(labels) == len(chosen) else pack(numbers),
         "labels": pack_texts(labels),
-        "faults": list(fault_spans(history.nemesis, origin_of(history)))[:MAX_FAULTS],
+        "faults": list(fault_spans(history))[:MAX_FAULTS],
         "unread": pack_texts(unread_text(history, index) for index in chosen) if history.unread else None,
         **_times(history, part),
     }
@@ -137,13 +141,13 @@ def _labels(history: History, chosen: range) -> Iterator[str]:
         known = type(value) in _PLAIN and type(result) in _PLAIN
         text = cache.get(plain) if known else None
         if text is None:
-            operation = {
-                "f": history.functions[history.f[index]],
-                "value": value,
-                "result": result,
-                "status": STATUSES[history.status[index]],
-                "applied": applied,
-            }
+            operation = ShownOperation(
+                f=history.functions[history.f[index]],
+                value=value,
+                result=result,
+                status=STATUSES[history.status[index]],
+                applied=applied,
+            )
             text = shorten(label_of(operation), MAX_LABEL_CHARS)
             if known:
                 cache[plain] = text
@@ -199,52 +203,18 @@ def _times(history: History, part: slice) -> dict[str, Any]:
     return {"time": pack(differences(starts)), "length": pack(lengths), "ticks": unit == 1}
 
 
-def fault_spans(
-    nemesis: Sequence[Mapping[str, Any]], origin: int
-) -> Iterator[tuple[str, int, int | None, int | None, int | None]]:
-    """Yield each fault with the positions and times of its begin and end.
+def fault_spans(history: History) -> Iterator[FaultSpan]:
+    """Yield the faults of a history's nemesis."""
+    origin = origin_of(history)
 
-    An unpaired line is an instant. The end of a fault that never ended is None.
-    """
-    begun: dict[Any, tuple[str, int, int | None]] = {}
-    has_phases = any(isinstance(line.get("value"), dict) and "phase" in line["value"] for line in nemesis)
-    names = set() if has_phases else {str(line.get("f")) for line in nemesis}  # Jepsen's are paired by name
-    for line in nemesis:
-        name = printable(str(line.get("f")))
-        position = line["position"]
-        value = line.get("value")
-        fields = value if isinstance(value, dict) else {}
-        identity = str(fields.get("id"))
-        time = line.get("time")
-        moment = (time - origin) // MICROSECOND if isinstance(time, int) else None
-        ended = [each for each in begun if _ends(name, each)] if names else []
-        if ended:
-            for kind, begin, since in map(begun.pop, ended):
-                yield kind, begin, position, since, moment
-        elif any(_ends(other, name) for other in names):
-            begun.setdefault(name, (name.removeprefix("start-"), position, moment))
-        elif any(_ends(name, other) for other in names):
-            continue  # Jepsen logs each step of its nemesis twice
-        elif fields.get("phase") == "begin":
-            begun[identity] = (name, position, moment)
-        elif fields.get("phase") == "end" and identity in begun:
-            kind, begin, since = begun.pop(identity)
-            yield kind, begin, position, since, moment
-        else:
-            yield name, position, position, moment, moment
-    for kind, begin, since in begun.values():
-        yield kind, begin, None, since, None
+    def moment(time: int | None) -> int | None:
+        return None if time is None else (time - origin) // MICROSECOND
 
-
-def _ends(step: str, fault: str) -> bool:
-    """Return whether one step of Jepsen's nemesis ends the fault that another began."""
-    if step.startswith(("stop-", "reset-")):
-        subject = step.partition("-")[2]
-        return fault != step and not fault.startswith("check-") and fault.endswith(subject)
-    whom, _, verb = step.rpartition("-")
-    if whom:  # quorum-resume ends quorum-pause
-        return fault in (f"{whom}-{ended}" for ended in ENDED_BY.get(verb, ()))
-    return fault.partition("-")[0] in ENDED_BY.get(step, ()) and (step != "stop" or fault == "start")
+    for fault in faults_of(history.nemesis):
+        begin = fault.begin
+        end = fault.end and fault.end.completed_position
+        ended = fault.end and fault.end.completed_time
+        yield FaultSpan(printable(fault.name), begin.position, end, moment(begin.time), moment(ended))
 
 
 def _ranks(invokes: Sequence[int], proof: Mapping[str, Any]) -> list[int]:

@@ -23,11 +23,12 @@ from splitbrain.histories.columns import column
 from splitbrain.histories.dialects.quoting import native_lines
 from splitbrain.histories.directories import files_of
 from splitbrain.histories.jepsen_cluster import Cluster, cluster_of
+from splitbrain.histories.nemesis import faults_of
 
 from ..judging.context import cut_in_words
 from ..judging.stale_reads import stale_reads
 from ..support.log_lines import DAY_SECONDS
-from .history_data import SECOND, fault_spans, origin_of
+from .history_data import SECOND, origin_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -116,33 +117,23 @@ def _wall_clock(history: History, cluster: Cluster) -> float | None:
 
 
 def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
-    """Yield the faults of the nemesis. It logs each step twice, and the second line says whom it hit."""
-    positions = [line["position"] for line in history.nemesis]
-    for name, begin, end, began, ended in fault_spans(history.nemesis, origin_of(history)):
-        if began is None or name.startswith(("check-", "stop")):
+    """Yield the faults of the nemesis. A fault may hold until the step that ends it has completed."""
+    origin = origin_of(history)
+    for fault in faults_of(history.nemesis, nodes):
+        if fault.begin.time is None:
             continue
-        first = bisect_left(positions, begin)
-        span = history.nemesis[first : None if end is None else bisect_left(positions, end) + 1]
-        steps = [line for line in span if line.get("f") == span[0].get("f")]
-        # A fault may hold until the step that ends it has completed.
-        following = history.nemesis[first + len(span) : first + len(span) + 1]
-        healed = next((line for line in following if line.get("f") == span[-1].get("f")), span[-1])
-        healing = 0 if end == begin else max(0, healed.get("time", 0) - span[-1].get("time", 0))
-        # A fault may be started again, on other nodes, before it is stopped.
-        starts = [began / 1e6 + (line.get("time", 0) - span[0]["time"]) / SECOND for line in steps[::2]]
-        for number, start in enumerate(starts):
-            value = steps[2 * number : 2 * number + 2][-1].get("value")
-            links = _cut_links(value)
-            hit = sorted({node for link in links for node in link}) or _named_nodes(value, nodes)
-            yield {
-                "id": None,
-                "fault": "partition" if links else "a fault" if name == "start" else name,
-                "nodes": hit,
-                "effect": cut_in_words(links) if links else ", ".join(hit),
-                "cut": sorted(map(list, links)),
-                "began": start,
-                "ended": None if ended is None else ended / 1e6 + healing / SECOND,
-            }
+        links = _cut_links(fault.begin.values[-1])
+        hit = sorted({node for link in links for node in link}) or list(fault.nodes)
+        ended = fault.end and fault.end.completed_time
+        yield {
+            "id": None,
+            "fault": "partition" if links else "a fault" if fault.name == "start" else fault.name,
+            "nodes": hit,
+            "effect": cut_in_words(links) if links else ", ".join(hit),
+            "cut": sorted(map(list, links)),
+            "began": (fault.begin.time - origin) / SECOND,
+            "ended": None if ended is None else (ended - origin) / SECOND,
+        }
 
 
 def _cut_links(value: Any) -> set[tuple[str, str]]:
@@ -157,11 +148,6 @@ def _cut_links(value: Any) -> set[tuple[str, str]]:
         case _:
             return set()
     return {(str(peer), str(node)) for node, peers in lists.items() for peer in peers}
-
-
-def _named_nodes(value: Any, nodes: Sequence[str]) -> list[str]:
-    words = re.findall(r"[\w.-]+", str(list(value) if isinstance(value, dict) else value))
-    return [node for node in nodes if node in words]
 
 
 def _in_common(history: History, faults: Sequence[Mapping[str, Any]], cluster: Cluster | None) -> str:

@@ -8,12 +8,16 @@ from __future__ import annotations
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import name_of_key
 from splitbrain.systems.contract import SECOND
 
 from ..errors import UsageError
 from ..judging.context import entries_at
+from .documents.reading import Json, typed
+from .documents.verdict import KeyHistory
 from .text import as_json, clock, plural, printable
 from .witness.labels import label_of
 
@@ -21,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from splitbrain.histories import History
+
 
 MAX_OPERATIONS = 40
 MAX_KEYS_NAMED = 8
@@ -65,23 +70,22 @@ def key_history(
     return {"key": every[0].key, "of": len(every), "operations": operations, "faults": during}
 
 
-def render_key_history(document: Mapping[str, Any]) -> str:
+def render_key_history(document: KeyHistory | Json) -> str:
     """Return a row for each operation, and one where a fault begins or ends."""
+    document = typed(KeyHistory, document)
     rows = []
-    for op in document["operations"]:
-        times = f"{_time(op['time'])}  {_time(op['end_time'])}"
-        who = f"{printable(str(op['node'] or '')):<8}{op['process']!s:>7}  {op['position']:>8}"
-        label = label_of({**op, "key": None}) + ("" if op["error"] is None else f"  ({op['error']})")
-        rows.append((op["time"] or 0.0, f"{times}  {who}  {op['status']:<7}  {printable(label)}"))
-    for fault in document["faults"]:
-        name = printable(f"{fault['fault']} ({fault['effect']})")
-        changes = ((fault["began"], "begins"), (fault["ended"], "ends"))
+    for op in document.operations:
+        times = f"{_time(op.time)}  {_time(op.end_time)}"
+        who = f"{printable(str(op.node or '')):<8}{op.process!s:>7}  {op.position:>8}"
+        label = label_of(replace(op, key=None)) + ("" if op.error is None else f"  ({op.error})")
+        rows.append((op.time or 0.0, f"{times}  {who}  {op.status:<7}  {printable(label)}"))
+    for fault in document.faults:
+        name = printable(f"{fault.fault} ({fault.effect})")
+        changes = ((fault.began, "begins"), (fault.ended, "ends"))
         rows += [(time, f"{_time(time)}  ** {name} {verb}") for time, verb in changes if time is not None]
-    count = len(document["operations"])
-    part = "" if count == document["of"] else f"{count} of the "
-    title = (
-        f"{part}{plural(document['of'], 'operation')} on the key {printable(name_of_key(document['key']))}:"
-    )
+    count = len(document.operations)
+    part = "" if count == document.of else f"{count} of the "
+    title = f"{part}{plural(document.of, 'operation')} on the key {printable(name_of_key(document.key))}:"
     head = f"{'sent':>9}  {'ended':>9}  {'node':<8}process  position  outcome  operation"
     return "\n".join([title, head, *(row for _, row in sorted(rows, key=lambda row: row[0]))])
 

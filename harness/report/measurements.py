@@ -9,6 +9,8 @@ from .text import GAP, as_json, number, plural, shorten, wrap
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from .documents.verdict import Sensitivity
+
 MEASUREMENTS = {
     "seconds": ("length of the run", "{:,.1f} s"),
     "operations": ("operations", "{:,}"),
@@ -40,13 +42,13 @@ BLIND_SPOTS = "Examples of the test's blind spots (these are not bugs in your sy
 OUTCOMES = {"fail": "failed", "info": "outcome unknown"}
 
 
-def sensitivity_lines(score: Mapping[str, Any] | None, width: int, *, details: bool = True) -> Iterator[str]:
+def sensitivity_lines(score: Sensitivity | None, width: int, *, details: bool = True) -> Iterator[str]:
     """Say how many simulated bugs the history would have caught; with `details`, which it would miss."""
-    if not score:
+    if score is None:
         return
-    caught = score["caught"]
-    tried = score["bugs"]
-    silent = score["no_effect"]
+    caught = score.caught
+    tried = score.bugs
+    silent = score.no_effect
     if not tried:
         told = (
             f"none of {plural(silent, 'simulated bug')} had a visible effect, so none would have been caught"
@@ -56,17 +58,17 @@ def sensitivity_lines(score: Mapping[str, Any] | None, width: int, *, details: b
         )
         return
     more = f"; {silent:,} more had no visible effect" if silent else ""
-    undecided = f"; {score['undecided']:,} not decided in time" if score["undecided"] else ""
+    undecided = f"; {score.undecided:,} not decided in time" if score.undecided else ""
     told = f"{caught:,} of {plural(tried, 'simulated bug')} would have been caught"
     yield from wrap(f"Sensitivity: {told}{more}{undecided}.", width)
     if details:
-        for kind, tally in score["by_kind"].items():
-            if tally["tried"]:
-                told = f"{SIMULATED_BUGS.get(kind, kind)}: {tally['caught']} of {tally['tried']} caught"
+        for kind, tally in score.by_kind.items():
+            if tally.tried:
+                told = f"{SIMULATED_BUGS.get(kind, kind)}: {tally.caught} of {tally.tried} caught"
                 yield from wrap(told, width, GAP)
-        if score["missed"]:
+        if score.missed:
             yield from wrap(BLIND_SPOTS, width, GAP)
-        for sentence in score["missed"][:MAX_EXAMPLES]:
+        for sentence in score.missed[:MAX_EXAMPLES]:
             yield from wrap(sentence, width, f"{GAP}- ")
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shlex
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from markupsafe import escape
 from msgspec.structs import replace
@@ -34,6 +34,8 @@ from ..store.recognise import is_sql_witness, shrunk_runs
 from ..support.slow_steps import slow_step
 from ..sweep.report.race import race_of
 from ..verdict import GATES
+from .documents.reading import Json, typed
+from .documents.verdict import Context, Measured, Recovery, StoredVerdict
 from .history_data import MICROSECOND
 from .logs import log_tails
 from .measurements import measured_rows, sensitivity_lines
@@ -60,6 +62,15 @@ if TYPE_CHECKING:
 REPORT = "report.html"
 UNWRAPPED_WIDTH = 1_000_000
 """A width at which no line is broken: the browser does that."""
+
+
+class GateRow(NamedTuple):
+    """A sanity check in words."""
+
+    gate: str
+    held: bool
+    asks: str
+    observed: str
 
 
 def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
@@ -118,12 +129,13 @@ def kept_verdict(directory: RunDirectory) -> dict[str, Any]:
     return (judge if directory.is_going_on() else judge_and_keep)(directory).to_json()
 
 
-def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
+def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> str:
     """Return the page of a run.
 
     Raises:
         UsageError: the directory is not a run, or its files can't be read.
     """
+    verdict = typed(StoredVerdict, verdict)
     if is_sql_witness(directory.path):
         return render_witness_page(directory, verdict)
     record = read_record(directory, as_it_was=True)
@@ -143,7 +155,7 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
     outcome = record.outcome
     faults = outcome.faults if outcome else ()
     ended = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
-    verdict = {**with_stored_context(verdict, history, notes, faults), "run": str(directory.path)}
+    verdict = replace(with_stored_context(verdict, history, notes, faults), run=str(directory.path))
     stories = map(read_story, (*reversed(shrunk_runs(directory.path)), directory.path))
     moment = violation_time(verdict)
     skips = outcome.skips if outcome else ()
@@ -160,39 +172,38 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
         **notes_data(notes, moment),
     }
     gates = [
-        {**each, "asks": GATES.get(each["gate"], ""), "observed": observed_text(each)}
-        for each in verdict["gates"]
+        GateRow(gate.gate, gate.held, GATES.get(gate.gate, ""), observed_text(gate)) for gate in verdict.gates
     ]
-    failed = [gate["gate"] for gate in gates if not gate["held"]]
+    failed = [gate.gate for gate in gates if not gate.held]
     diagrams = _diagrams(spec, resolved, outcome, verdict) if resolved else {}
     parts = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
     return render(
         "run.html",
         **parts,
         run=run,
-        race=race_of(verdict.get("context")),
+        race=race_of(verdict.context.trial and {"trial": verdict.context.trial}),
         story=next(filter(None, stories), None),
         facts=list(_facts(record)),
         commands=list(
             _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))
         ),
-        gates=sorted(gates, key=lambda each: each["held"]),
+        gates=sorted(gates, key=lambda each: each.held),
         gates_failed=failed,
         gates_told=f"{len(failed)} of {plural(len(gates), 'sanity check')} failed: {', '.join(failed)}"
         if failed
         else f"All {plural(len(gates), 'sanity check')} passed",
-        remarks=[printable(str(each)) for each in verdict["remarks"]],
+        remarks=[printable(str(each)) for each in verdict.remarks],
         faults=list(
             _faults(
                 _as_judged(faults, verdict) if spec.endpoints else faults,
                 history,
-                verdict["measurements"].get("recoveries", ()),
+                typed(Measured, verdict.measurements).recoveries,
             )
         ),
-        measured=measured_rows(verdict["measurements"]),
+        measured=measured_rows(verdict.measurements),
         sensitivity=[
             line.strip().removeprefix("- ")
-            for line in sensitivity_lines(verdict.get("sensitivity"), UNWRAPPED_WIDTH)
+            for line in sensitivity_lines(verdict.sensitivity, UNWRAPPED_WIDTH)
         ],
         **{"diagram": "", "close_up": "", "no_diagram": ""} | diagrams,
         logs=list(log_tails(directory)),
@@ -202,30 +213,30 @@ def render_run_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
 
 
 def with_stored_context(
-    verdict: Mapping[str, Any],
+    verdict: StoredVerdict,
     history: History,
     notes: Mapping[str, Sequence[NodeNote]] | None = None,
     faults: Sequence[FaultRecord] = (),
-) -> Mapping[str, Any]:
+) -> StoredVerdict:
     """Return a stored verdict with its `context`, which earlier releases didn't store."""
-    if "context" in verdict:
+    if verdict.context.faults is not None:
         return verdict
-    violations = [
-        Violation(each["kind"], each["summary"], each.get("evidence") or {}) for each in verdict["violations"]
-    ]
-    return {**verdict, "context": context_of(violations, history, notes=notes, faults=faults)}
+    violations = [Violation(each.kind, each.summary, each.fields or {}) for each in verdict.violations]
+    return replace(
+        verdict, context=typed(Context, context_of(violations, history, notes=notes, faults=faults))
+    )
 
 
-def violation_time(verdict: Mapping[str, Any]) -> int | None:
+def violation_time(verdict: StoredVerdict) -> int | None:
     """Return when the violation that a report shows first was seen, in nanoseconds."""
-    moments = (witness_of(each, verdict.get("context")).moment for each in verdict["violations"])
+    moments = (witness_of(each, verdict.context).moment for each in verdict.violations)
     return next((round(each * SECOND) for each in moments if each is not None), None)
 
 
-def _proof(directory: RunDirectory, verdict: Mapping[str, Any]) -> dict[str, Any] | None:
+def _proof(directory: RunDirectory, verdict: StoredVerdict) -> dict[str, Any] | None:
     """Return the order that proves a valid history, if it was kept."""
-    path = next((each["certificate"] for each in verdict["checks"] if each.get("certificate")), None)
-    if path is None or verdict["valid"] is not True:
+    path = next((each.certificate for each in verdict.checks if each.certificate), None)
+    if path is None or verdict.valid is not True:
         return None
     try:
         return directory.read(path)
@@ -251,7 +262,7 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
 
 
 def _commands(
-    directory: RunDirectory, spec: RunSpec, verdict: Mapping[str, Any], *, real_only: bool
+    directory: RunDirectory, spec: RunSpec, verdict: StoredVerdict, *, real_only: bool
 ) -> Iterator[tuple[str, str]]:
     path = shlex.quote(str(directory.path))
     # A page is often read on a machine that has never allowed the code.
@@ -262,9 +273,9 @@ def _commands(
     repeats = is_simulated(spec.on)
     exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
     yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
-    if any(check["valid"] == "unknown" for check in verdict["checks"]):
+    if any(check.valid == "unknown" for check in verdict.checks):
         yield "Check it again with more time", f"splitbrain check {with_code} --time-limit 600"
-    if verdict["valid"] is False:
+    if verdict.valid is False:
         if repeats:
             yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"
         elif real_only:
@@ -276,26 +287,26 @@ def _commands(
                 "Find a small simulated run with the same violation",
                 f"splitbrain replay {with_code} --on sim --search",
             )
-    for check in verdict["checks"]:
-        if check.get("certificate") and check["valid"] == verdict["valid"]:
-            proof = shlex.quote(str(directory.path / check["certificate"]))
+    for check in verdict.checks:
+        if check.certificate and check.valid == verdict.valid:
+            proof = shlex.quote(str(directory.path / check.certificate))
             yield (
-                f"Check the {check['checker']} certificate with the independent verifier",
+                f"Check the {check.checker} certificate with the independent verifier",
                 f"splitbrain verify {proof} {path}",
             )
 
 
-def _as_judged(records: Sequence[FaultRecord], verdict: Mapping[str, Any]) -> list[FaultRecord]:
+def _as_judged(records: Sequence[FaultRecord], verdict: StoredVerdict) -> list[FaultRecord]:
     """Return the faults of a running system as the judge saw them: clients may have noticed one."""
-    seen = {each["gate"]: each["observed"] for each in verdict["gates"]}.get("faults-took-effect", {})
+    seen = next((gate.observed for gate in verdict.gates if gate.gate == "faults-took-effect"), None)
+    if not isinstance(seen, dict) or not seen:
+        return [*records]
     unseen = {*seen.get("missing", ()), *seen.get("without effect", ())}
-    return (
-        [replace(record, took_effect=record.id not in unseen) for record in records] if seen else [*records]
-    )
+    return [replace(record, took_effect=record.id not in unseen) for record in records]
 
 
 def _faults(
-    records: Sequence[FaultRecord], history: History, recoveries: Sequence[Mapping[str, Any]]
+    records: Sequence[FaultRecord], history: History, recoveries: Sequence[Recovery]
 ) -> Iterator[dict[str, Any]]:
     measured = iter(recoveries)
     began = injection_times(records, history)
@@ -303,12 +314,12 @@ def _faults(
         if record.began is None:
             yield {"name": record.fault, "cells": [record.id, "", "never", "", "no", "", "", ""]}
             continue
-        recovery = next(measured, {})
+        recovery = next(measured, Recovery())
         since = began[record.id]
         lasted = "to the end" if record.cleared is None else _seconds((record.cleared - since) / SECOND)
         effect = {True: "yes", False: "no", None: "not observed"}[record.took_effect]
         cells = [record.id, ", ".join(record.nodes) or "no node", clock(since / SECOND), lasted, effect]
-        cells += [_seconds(recovery.get(name)) for name in ("outage", "begin", "end")]
+        cells += map(_seconds, (recovery.outage, recovery.begin, recovery.end))
         yield {"name": record.fault, "cells": cells}
 
 
@@ -317,10 +328,10 @@ def _seconds(value: float | None) -> str:
 
 
 def _diagrams(
-    spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: Mapping[str, Any]
+    spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: StoredVerdict
 ) -> dict[str, str]:
     """Return the message diagrams of an invalid simulated run, or else the reason why there are none."""
-    if not is_simulated(spec.on) or verdict["valid"] is not False or outcome is None:
+    if not is_simulated(spec.on) or verdict.valid is not False or outcome is None:
         return {}
     from ..simulation.check_case import assess
     from ..simulation.simulate import simulate
@@ -337,7 +348,7 @@ def _diagrams(
             "no_diagram": "The messages are not drawn: the code has changed, so the run no longer repeats."
         }
     assessment = assess(resolved, again)
-    first = next((violation["summary"] for violation in verdict["violations"]), "")
+    first = next((violation.summary for violation in verdict.violations), "")
     return {
         "diagram": render_lamport(spec, again, assessment),
         "close_up": render_close_up(spec, again, assessment, first),

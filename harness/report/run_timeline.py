@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.protocols.notes import count_kinds
 from splitbrain.systems.promise import of_kind
 
+from .documents.reading import Json, typed
+from .documents.verdict import StoredVerdict
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED
 from .text import printable, shorten
@@ -31,28 +33,29 @@ MAX_NOTE_CHARS = 160
 
 
 def lanes(
-    verdict: Mapping[str, Any],
+    verdict: StoredVerdict | Json,
     notes: Mapping[str, Sequence[NodeNote]],
     leaders: Mapping[str, Leader],
     ended: int,
 ) -> list[dict[str, Any]]:
     """Return the lanes, each with its name and its spans [begin, end, kind, text]."""
+    verdict = typed(StoredVerdict, verdict)
     on: dict[str, list[list[Any]]] = defaultdict(list)
     down: dict[str, list[list[Any]]] = defaultdict(list)
     cut_off: dict[str, list[list[Any]]] = defaultdict(list)
-    for each in verdict["context"]["faults"]:
-        end = ended // MICROSECOND if each["ended"] is None else round(each["ended"] * 1e6)
-        span = [round(each["began"] * 1e6), end]
-        on[each["fault"]].append([*span, "fault", each["effect"]])
-        for node in each.get("down", ()):
-            down[node].append([*span, "down", each["fault"]])
-        for node, kind, text in _sides(each.get("cut", ()), list(notes)):
+    for each in verdict.context.faults or ():
+        end = ended // MICROSECOND if each.ended is None else round(each.ended * 1e6)
+        span = [round(each.began * 1e6), end]
+        on[each.fault].append([*span, "fault", each.effect])
+        for node in each.down:
+            down[node].append([*span, "down", each.fault])
+        for node, kind, text in _sides(each.cut, list(notes)):
             cut_off[node].append([*span, kind, text])
-    for crash in (each.get("evidence") or {} for each in verdict["violations"] if each["kind"] == "CRASH"):
-        if isinstance(time := crash.get("time"), int):
-            starts = (each.time for each in notes.get(crash["node"], ()) if each.kind == STARTED)
+    for crash in (each.evidence for each in verdict.violations if each.kind == "CRASH"):
+        if (time := crash.time) is not None and crash.node is not None:
+            starts = (each.time for each in notes.get(crash.node, ()) if each.kind == STARTED)
             end = next((each for each in starts if each > time), ended)
-            down[crash["node"]].append([time // MICROSECOND, end // MICROSECOND, "down", "crashed"])
+            down[crash.node].append([time // MICROSECOND, end // MICROSECOND, "down", "crashed"])
     return [
         *({"name": name, "spans": row} for name, spans in sorted(on.items()) for row in _rows(spans)),
         *(
@@ -69,10 +72,10 @@ def lanes(
     ]
 
 
-def _sides(links: Sequence[Sequence[str]], nodes: Sequence[str]) -> Iterator[tuple[str, str, str]]:
+def _sides(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> Iterator[tuple[str, str, str]]:
     """Yield each node that a partition hit, whether it still reached a majority, and whom it had lost."""
     for node in nodes:
-        lost = [peer for peer in nodes if [node, peer] in links or [peer, node] in links]
+        lost = [peer for peer in nodes if (node, peer) in links or (peer, node) in links]
         if lost:
             side = "minority" if 2 * len(lost) >= len(nodes) else "majority"
             yield node, side, f"cut off from {', '.join(lost)}"

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..verdict import BY_CHANCE
+from .documents.reading import Json, typed
+from .documents.verdict import StoredGate
 from .text import as_json, plural, printable
 
 if TYPE_CHECKING:
@@ -62,14 +64,15 @@ FAILURES: dict[str, Callable[[Any], str]] = {
 }
 
 
-def observed_text(gate: Mapping[str, Any]) -> str:
+def observed_text(gate: StoredGate | Json) -> str:
     """Say why a sanity check failed, or what a passed one counted."""
-    if not gate.get("held") and gate.get("gate") in FAILURES:
+    gate = typed(StoredGate, gate)
+    if not gate.held and gate.gate in FAILURES:
         try:
-            return printable(FAILURES[gate["gate"]](gate["observed"]))
+            return printable(FAILURES[gate.gate](gate.observed))
         except (LookupError, TypeError, AttributeError):
             pass  # stored by a release that observed other fields
-    observed = gate.get("observed")
+    observed = gate.observed
     if isinstance(observed, dict) and BY_CHANCE in observed:
         gaps = [f"{listed(kinds)} ({span})" for span, kinds in observed[BY_CHANCE].items()]
         observed = {**observed, BY_CHANCE: gaps}
@@ -87,9 +90,9 @@ def _fields(value: Any) -> str:
     return value if isinstance(value, str) else as_json(value)
 
 
-def availability_limit(gates: Sequence[Mapping[str, Any]]) -> str:
+def availability_limit(gates: Sequence[StoredGate]) -> str:
     """Say during how many faults the system was allowed to be unavailable, if during any."""
-    seen = next((each.get("observed") for each in gates if each.get("gate") == "served-during-faults"), None)
+    seen = next((each.observed for each in gates if each.gate == "served-during-faults"), None)
     if not isinstance(seen, dict) or seen.get("claimed") == seen.get("of") or "claimed" not in seen:
         return ""
     during = f"{seen['of'] - seen['claimed']} of the {seen['of']} faults" if seen["claimed"] else "the faults"

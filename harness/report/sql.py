@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.isolation.predicates.names import ANOMALIES
 
@@ -14,13 +14,14 @@ from .text import GAP, plural, terminal_width, wrap
 from .verdict import WORDS, headline, joined
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
     from pathlib import Path
 
     from ..sql.stepper import Script
     from ..sql.survey import Column, SqlWitness, Survey
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
+    from .documents.verdict import StoredVerdict
 
 UNTRIED = "not every anomaly was tried"
 MARKS = {
@@ -150,7 +151,7 @@ def render_survey_page(survey: Survey) -> str:
     )
 
 
-def render_witness_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> str:
+def render_witness_page(directory: RunDirectory, verdict: StoredVerdict) -> str:
     """Return the report of a stored witness.
 
     Raises:
@@ -159,8 +160,8 @@ def render_witness_page(directory: RunDirectory, verdict: Mapping[str, Any]) -> 
     record = read_witness(directory)
     return render(
         "sql_witness.html",
-        word=WORDS[verdict["valid"]],
-        reason=verdict["reason"],
+        word=WORDS[verdict.valid],
+        reason=verdict.reason,
         where=record.spec,
         script=record.script,
         commands=[("Repeat it on a fresh table", record.replay_command(directory.path))],

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from .documents.reading import Json, typed
+from .documents.verdict import Exposure, NotTested, StoredFault
 from .text import GAP, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
 FEW_WRITES = 0.5
 """A pass says so if less than this share of the writes came in time for a fault to lose them."""
@@ -18,10 +20,11 @@ MAX_FAULTS_LISTED = 100
 EXAMPLES_OF_VALUES = 2
 
 
-def exposure_in_words(exposure: Mapping[str, int]) -> str:
+def exposure_in_words(exposure: Exposure | Json) -> str:
     """Say how many operations ran during a fault, and whether few writes came in time for one."""
-    met = f"{plural(exposure['met_a_fault'], 'operation')} ran during a fault."
-    exposed, writes = exposure["writes_before_faults_ended"], exposure["writes"]
+    exposure = typed(Exposure, exposure)
+    met = f"{plural(exposure.met_a_fault, 'operation')} ran during a fault."
+    exposed, writes = exposure.writes_before_faults_ended, exposure.writes
     if exposed >= FEW_WRITES * writes:
         return met
     return (
@@ -30,18 +33,19 @@ def exposure_in_words(exposure: Mapping[str, int]) -> str:
     )
 
 
-def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
+def not_tested_in_words(not_tested: NotTested | Json) -> str:
     """Name the workloads, faults, roles and values that were left out, or "" if none was."""
+    not_tested = typed(NotTested, not_tested)
     clauses = []
-    if workloads := [name.rpartition(":")[2] for name in not_tested.get("workloads", ())]:
+    if workloads := [name.rpartition(":")[2] for name in not_tested.workloads]:
         clauses.append(f"the workload{'s' * (len(workloads) > 1)} {listed(workloads)}")
-    if faults := [name.rpartition(":")[2] for name in not_tested.get("faults", ())]:
+    if faults := [name.rpartition(":")[2] for name in not_tested.faults]:
         clauses.append(f"the fault{'s' * (len(faults) > 1)} {listed(faults)}")
     by_roles = defaultdict(list)
-    for fault, roles in not_tested.get("roles", {}).items():
+    for fault, roles in not_tested.roles.items():
         by_roles[listed(roles, "or")].append(fault)
     clauses += [f"{listed(names, 'or')} of a node with the role {roles}" for roles, names in by_roles.items()]
-    if values := not_tested.get("values"):
+    if values := not_tested.values:
         examples = f"such as {listed(values[:EXAMPLES_OF_VALUES])}"
         clauses.append(
             f"unusual values, {examples} (to send them, list them in your system's `takes` setting)"
@@ -49,13 +53,13 @@ def not_tested_in_words(not_tested: Mapping[str, Any]) -> str:
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
 
 
-def fault_lines(faults: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+def fault_lines(faults: Sequence[StoredFault], width: int) -> list[str]:
     """List the faults of a run, with their times and their nodes."""
     lines = []
     for fault in faults[:MAX_FAULTS_LISTED]:
-        until = "the end" if fault["ended"] is None else f"{fault['ended']:.2f} s"
-        told = f"{fault['fault']}: {fault['effect']}".removesuffix(": ")
-        told += "" if fault.get("took_effect", True) else " (no effect was seen)"
-        lines += wrap(printable(told), width, f"{GAP}{fault['began']:6.2f} s to {until:>8}  ")
+        until = "the end" if fault.ended is None else f"{fault.ended:.2f} s"
+        told = f"{fault.fault}: {fault.effect}".removesuffix(": ")
+        told += "" if fault.took_effect else " (no effect was seen)"
+        lines += wrap(printable(told), width, f"{GAP}{fault.began:6.2f} s to {until:>8}  ")
     unlisted = len(faults) - MAX_FAULTS_LISTED
     return [*lines, f"{GAP}and {unlisted:,} more, which are in faults.jsonl"] if unlisted > 0 else lines

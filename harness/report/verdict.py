@@ -14,17 +14,24 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from splitbrain.checkers.result import Offer
+from msgspec.structs import replace
+
 from splitbrain.checkers.values import listed
 
 from ..remarks import Caveat
-from ..verdict import KINDS, Aside, kind_in_words, remarks_of
+from ..verdict import KINDS, Aside, kind_in_words
+from .documents.reading import Json, typed
+from .documents.verdict import Conclusion, Context, StoredVerdict
 from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import Offer
+
+    from .documents.evidence import StoredViolation
 
 WORDS = {True: "VALID", False: "INVALID", "unknown": "UNKNOWN"}
 COLOURS = {"VALID": 32, "HOLDS": 32, "UNKNOWN": 33, "MISSED": 33, "INVALID": 31, "REFUSED": 31, "ERROR": 31}
@@ -49,17 +56,18 @@ LOW_SENSITIVITY_SHARE = 0.5
 
 
 def render_verdict(
-    verdict: Mapping[str, Any],
+    verdict: StoredVerdict | Json,
     *,
     width: int | None = None,
     colour: bool | None = None,
     verbose: bool = False,
     further: Sequence[str] = (),
 ) -> str:
-    """Return the JSON form of a verdict as text. `width` and `colour` default to those of the terminal.
+    """Return a verdict as text. `width` and `colour` default to those of the terminal.
 
     With `verbose`, the lines of `further` follow the violations.
     """
+    verdict = typed(StoredVerdict, verdict)
     width = terminal_width() if width is None else width
     head = headline(verdict if verbose else _with_first_reason(verdict), width, colour=colour)
     tested = [*what_was_tested(verdict, width, verbose=verbose), *limits(verdict, width, verbose=verbose)]
@@ -67,10 +75,10 @@ def render_verdict(
     if verbose:
         from .measurements import measurement_lines
 
-        measured += measurement_lines(verdict.get("measurements") or {}, width)
+        measured += measurement_lines(verdict.measurements, width)
     after = [measured, list(_commands(verdict))]
-    violations = verdict.get("violations") or ()
-    context = verdict.get("context")
+    violations = verdict.violations
+    context = verdict.context
     if not violations:
         return joined([[*head, *indented(tested)], *after])
     if verbose:
@@ -79,27 +87,27 @@ def render_verdict(
     return with_witness(head, violations[0], context, [tested, *after], width)
 
 
-def _with_first_reason(verdict: Mapping[str, Any]) -> Mapping[str, Any]:
+def _with_first_reason(verdict: StoredVerdict) -> StoredVerdict:
     """A valid verdict's reason has a sentence from each checker; keep the first, and name the others."""
-    if verdict.get("valid") is not True or len(verdict.get("checks", ())) <= 1:
+    if verdict.valid is not True or len(verdict.checks) <= 1:
         return verdict
-    reason = str(verdict["reason"])
-    (first, *others) = verdict["checks"]
-    for further_reason in {each.get("reason") for each in others} - {first.get("reason"), None}:
+    reason = str(verdict.reason)
+    (first, *others) = verdict.checks
+    for further_reason in {each.reason for each in others} - {first.reason, ""}:
         reason = reason.replace(f" {further_reason}", "")
-    names = [str(each["checker"]) for each in others if each.get("valid") is True]
+    names = [str(each.checker) for each in others if each.valid is True]
     if "crash" in names:
         names.remove("crash")
         reason += " No node crashed by itself."
     if names:
         reason += f" The {listed(names)} check{'s' * (len(names) > 1)} passed too."
-    return {**verdict, "reason": reason}
+    return replace(verdict, reason=reason)
 
 
 def with_witness(
     head: Sequence[str],
-    violation: Mapping[str, Any],
-    context: Mapping[str, Any] | None,
+    violation: StoredViolation | Json,
+    context: Context | Json,
     rest: Sequence[Sequence[str]],
     width: int,
     *,
@@ -109,6 +117,7 @@ def with_witness(
     from .witness.text import render_witness
     from .witness.view import witness_of
 
+    context = typed(Context, context)
     witness = witness_of(violation, context)
     is_in_heading = "".join(witness.summary.split()) in "".join("".join(head).split())
     summary = (
@@ -120,7 +129,7 @@ def with_witness(
     remarked = "".join(
         joined(rest).split()
     )  # a run's verdict has these among its remarks, a search's has not
-    for lost in (context or {}).get("strike", {}).get("lost", ()):
+    for lost in context.strike.lost:
         head += [] if "".join(lost.split()) in remarked else wrap(lost, width, GAP)
     room = MAX_LINES - len(joined([head, *rest]).split("\n")) - 1
     return joined(
@@ -133,13 +142,13 @@ def with_witness(
     )
 
 
-def _trial(context: Mapping[str, Any] | None, width: int) -> list[list[str]]:
+def _trial(context: Context, width: int) -> list[list[str]]:
     """Return sections with the fault and the messages of a run's trial, if it had one."""
-    if "trial" not in (context or {}):
+    if context.trial is None:
         return []
     from .. import parts
 
-    race = parts.race_of(context)
+    race = parts.race_of({"trial": context.trial})
     assert race is not None
     return [wrap(race.sentence, width), indented(parts.render_race(race, width - len(GAP)))]
 
@@ -154,25 +163,28 @@ def indented(lines: Iterable[str]) -> list[str]:
     return [f"{GAP}{line}".rstrip() for line in lines]
 
 
-def headline(verdict: Mapping[str, Any], width: int, *, colour: bool | None = None) -> list[str]:
+def headline(verdict: Conclusion | Json, width: int, *, colour: bool | None = None) -> list[str]:
     """Return the verdict's word and its reason."""
-    missed = any(not each["held"] for each in verdict.get("requirements", ()))
-    word = "MISSED" if missed and verdict["valid"] is True else WORDS.get(verdict.get("valid", ""), "UNKNOWN")
-    reason = str(verdict.get("reason", "")) + _crash_and_more(verdict)
-    offers = [Offer(**offer) for offer in verdict.get("offers", ())]
-    lines = list(_with_offers(reason, offers, width, f"{word}  "))
+    verdict = typed(Conclusion, verdict)
+    missed = any(not each.held for each in verdict.requirements)
+    word = "MISSED" if missed and verdict.valid is True else WORDS.get(verdict.valid, "UNKNOWN")
+    reason = str(verdict.reason) + _other_findings(verdict)
+    lines = list(_with_offers(reason, verdict.offers, width, f"{word}  "))
     return coloured(lines, word, colour=colour)
 
 
-def _crash_and_more(verdict: Mapping[str, Any]) -> str:
+def _other_findings(verdict: Conclusion) -> str:
     """Name all findings of a run that had a crash and more. Its reason tells only of the first."""
-    kinds = {violation.get("kind") for violation in verdict.get("violations", ())}
-    if "run" not in verdict or "CRASH" not in kinds or len(kinds) == 1:
+    if not isinstance(verdict, StoredVerdict) or verdict.run is None:
         return ""
-    from ..findings.fingerprint import fingerprints, title_of_run
+    if all(violation.kind != "CRASH" for violation in verdict.violations):
+        return ""
+    from ..findings.fingerprint import OUTAGES, SIGNATURE
 
-    has_several = len(fingerprints("", verdict["violations"])) > 1
-    return f" This run's findings: {title_of_run(verdict['violations'])}." if has_several else ""
+    # Of a real server, nobody knows which violation follows from which.
+    has_several = len({violation.kind for violation in verdict.violations} - {*OUTAGES}) > 1
+    has_several = has_several and SIGNATURE in (verdict.violations[0].fields or {})
+    return f" This run's findings: {verdict.title}." if has_several else ""
 
 
 def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> Iterator[str]:
@@ -206,19 +218,19 @@ def legend(kinds: Iterable[str], width: int) -> list[str]:
     return [line for kind in known for line in wrap(f"{kind} = {KINDS[kind]}", width, rest=GAP)]
 
 
-def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int) -> Iterator[list[str]]:
+def every_violation(verdict: StoredVerdict, head: Sequence[str], width: int) -> Iterator[list[str]]:
     """Yield the headline, the whole witness of the first violation of each kind, and a list of the others."""
     from .witness.text import render_witness
     from .witness.view import witness_of
 
-    violations = verdict["violations"]
-    firsts = list({each.get("kind"): each for each in reversed(violations)}.values())
+    violations = verdict.violations
+    firsts = list({each.kind: each for each in reversed(violations)}.values())
     firsts.sort(key=violations.index)
     for violation in firsts:
-        witness = witness_of(violation, verdict.get("context"))
+        witness = witness_of(violation, verdict.context)
         title = wrap(f"{kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, rest=GAP)
         if violation is firsts[0]:
-            is_in_reason = str(violation.get("summary")) in str(verdict.get("reason"))
+            is_in_reason = str(violation.summary) in str(verdict.reason)
             title = [*head, *([] if is_in_reason else indented(title))]
         yield [*title, *(wrap(witness.where, width, GAP) if witness.where else [])]
         yield indented(render_witness(witness, width - len(GAP)))
@@ -226,19 +238,19 @@ def every_violation(verdict: Mapping[str, Any], head: Sequence[str], width: int)
     if others:
         lines = [f"{plural(len(others), 'more violation')} of the same kinds; --json has their evidence:"]
         for each in others[:MAX_LISTED_VIOLATIONS]:
-            lines += wrap(str(each.get("summary")), width, f"{GAP}- ")
+            lines += wrap(str(each.summary), width, f"{GAP}- ")
         unlisted = len(others) - MAX_LISTED_VIOLATIONS
         yield [*lines, *([f"{GAP}and {unlisted:,} more"] if unlisted > 0 else [])]
 
 
-def _other_violations(violations: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+def _other_violations(violations: Sequence[StoredViolation], width: int) -> list[str]:
     """Count the violations after the first, and quote one of each other kind."""
     if len(violations) == 1:
         return []
-    kinds = Counter(str(each.get("kind")) for each in violations)
+    kinds = Counter(str(each.kind) for each in violations)
     lines = []
     for kind in list(kinds)[1 : 1 + MAX_OTHER_KINDS]:
-        summary = next(str(each.get("summary")) for each in violations if str(each.get("kind")) == kind)
+        summary = next(str(each.summary) for each in violations if str(each.kind) == kind)
         lines += wrap(f"Also: {summary}", width, rest=GAP)
     which = " of this kind" if len(kinds) == 1 else ""
     return [*lines, *wrap(f"--verbose shows {plural(len(violations) - 1, 'more violation')}{which}.", width)]
@@ -248,29 +260,29 @@ def _counted(counts: Mapping[str, int]) -> str:
     return ", ".join(f"{count:,} {name}" if len(counts) > 1 else name for name, count in counts.items())
 
 
-def what_was_tested(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> list[str]:
+def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> list[str]:
     """Say how much was checked under which faults; with `verbose` also by which methods."""
-    sentence = f"Checked {plural(int(verdict.get('operations') or 0), 'operation')}"
-    sentence += f" of {verdict['file']}" if "file" in verdict else ""
-    sentence += f" against the model {verdict['model']}" if verdict.get("model") else ""
-    if "faults" in (context := verdict.get("context") or {}):
-        counts = Counter(each["fault"] for each in context["faults"])
+    sentence = f"Checked {plural(verdict.operations, 'operation')}"
+    sentence += f" of {verdict.file}" if verdict.file is not None else ""
+    sentence += f" against the model {verdict.model}" if verdict.model else ""
+    if (faults := verdict.context.faults) is not None:
+        counts = Counter(fault.fault for fault in faults)
         kinds = _counted(counts)
         sentence += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
-    gates = verdict.get("gates", ())
-    passed = gates and all(each.get("held") for each in gates) and (verbose or verdict["valid"] is not False)
+    gates = verdict.gates
+    passed = gates and all(each.held for each in gates) and (verbose or verdict.valid is not False)
     summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""
-    if "faults" in context:
+    if faults is not None:
         lines = _with_reach(f"{sentence}.", summary, verdict, width - len(GAP), verbose=verbose)
     else:
         lines = wrap(f"{sentence}. {summary}".strip(), width - len(GAP))
-    checks = verdict.get("checks", ()) if verbose else ()
-    names = max((len(str(check.get("checker"))) for check in checks), default=0)
+    checks = verdict.checks if verbose else ()
+    names = max((len(str(check.checker)) for check in checks), default=0)
     for check in checks:
-        outcome = WORDS.get(check.get("valid"), "UNKNOWN").lower()
-        took = f" ({check['seconds']:.3f} s)" if check.get("seconds") else ""
-        first = f"{GAP}{check.get('checker')!s:<{names}}  {outcome:<7}  "
-        how = f"{_method_in_words(check.get('method'))}{took}".strip()
+        outcome = WORDS.get(check.valid, "UNKNOWN").lower()
+        took = f" ({check.seconds:.3f} s)" if check.seconds else ""
+        first = f"{GAP}{check.checker!s:<{names}}  {outcome:<7}  "
+        how = f"{_method_in_words(check.method)}{took}".strip()
         lines += wrap(how, width - len(GAP), first) if how else [first.rstrip()]
     return lines
 
@@ -285,17 +297,17 @@ def _method_in_words(method: str | None) -> str:
 
 
 def _with_reach(
-    sentence: str, summary: str, verdict: Mapping[str, Any], width: int, *, verbose: bool
+    sentence: str, summary: str, verdict: StoredVerdict, width: int, *, verbose: bool
 ) -> list[str]:
     """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
     from .tested import exposure_in_words, fault_lines, not_tested_in_words
 
-    coverage = verdict.get("coverage") or {}
-    faults = verdict["context"]["faults"]
+    coverage = verdict.coverage
+    faults = verdict.context.faults or ()
     left_out = ""
-    if verdict["valid"] is True and "exposure" in coverage:
-        sentence += f" {exposure_in_words(coverage['exposure'])}" if faults else ""
-        left_out = not_tested_in_words(coverage["not_tested"])
+    if verdict.valid is True and coverage.exposure is not None:
+        sentence += f" {exposure_in_words(coverage.exposure)}" if faults else ""
+        left_out = not_tested_in_words(coverage.not_tested)
     return [
         *wrap(f"{sentence} {summary}".strip(), width),
         *(fault_lines(faults, width) if verbose else ()),
@@ -303,61 +315,61 @@ def _with_reach(
     ]
 
 
-def limits(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
+def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str]:
     """Say what a reader must know to trust the verdict. A violation stands whatever else was not tested."""
     width -= len(GAP)
-    if verbose or verdict.get("valid") is not False:
+    if verbose or verdict.valid is not False:
         yield from _undecided_checks(verdict, width)
         yield from _failed_sanity_checks(verdict, width)
-    for each in verdict.get("requirements", ()):
-        figure = "not measured" if each["observed"] is None else f"measured: {number(each['observed'])}"
-        yield from wrap(
-            f"Required {each['requirement']}: {'met' if each['held'] else 'missed'} ({figure}).", width
-        )
-    if verbose and (gates := verdict.get("gates")):
+    for each in verdict.requirements:
+        figure = "not measured" if each.observed is None else f"measured: {number(each.observed)}"
+        yield from wrap(f"Required {each.requirement}: {'met' if each.held else 'missed'} ({figure}).", width)
+    if verbose and (gates := verdict.gates):
         from .sanity_checks import availability_limit
 
         if excused := availability_limit(gates):
             yield from wrap(excused, width)
-    score = verdict.get("sensitivity")
-    asked = verbose or "file" in verdict
-    if score and (asked or (verdict["valid"] is True and (score["share"] or 0.0) < LOW_SENSITIVITY_SHARE)):
+    score = verdict.sensitivity
+    asked = verbose or verdict.file is not None
+    if score and (asked or (verdict.valid is True and (score.share or 0.0) < LOW_SENSITIVITY_SHARE)):
         from .measurements import sensitivity_lines
 
         yield from sensitivity_lines(score, width, details=asked)
     yield from _remarks(verdict, width, verbose=verbose)
 
 
-def _undecided_checks(verdict: Mapping[str, Any], width: int) -> Iterator[str]:
-    for check in verdict.get("checks", ()):
-        reason = str(check.get("reason", ""))
-        if check.get("valid") == "unknown" and reason not in str(verdict.get("reason")):
-            yield from wrap(f"Not decided ({check.get('checker')}): {reason}", width, rest=GAP)
+def _undecided_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
+    for check in verdict.checks:
+        reason = str(check.reason)
+        if check.valid == "unknown" and reason not in str(verdict.reason):
+            yield from wrap(f"Not decided ({check.checker}): {reason}", width, rest=GAP)
 
 
-def _failed_sanity_checks(verdict: Mapping[str, Any], width: int) -> Iterator[str]:
-    for gate in verdict.get("gates", ()):
-        if not gate.get("held"):
+def _failed_sanity_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
+    for gate in verdict.gates:
+        if not gate.held:
             from .sanity_checks import observed_text
 
             observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
-            yield from wrap(f"{gate.get('gate')}: {observed}.", width, "- ")
+            yield from wrap(f"{gate.gate}: {observed}.", width, "- ")
 
 
-def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterator[str]:
+def _remarks(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str]:
     """Show the remarks that rank highest (`judging/remarks/ranking.py`), and count the rest.
 
     A pass never hides what it has not tested. Of a file's remarks the last rank highest: those of the
     check follow those on how the file was read.
     """
-    has_asides = verbose or verdict.get("valid") == "unknown"
-    counts = Counter(remark for remark in remarks_of(verdict) if has_asides or not isinstance(remark, Aside))
-    caveats = [remark for remark in counts if verdict.get("valid") is True and isinstance(remark, Caveat)]
+    has_asides = verbose or verdict.valid == "unknown"
+    counts = Counter(
+        remark for remark in verdict.remarks_by_kind() if has_asides or not isinstance(remark, Aside)
+    )
+    caveats = [remark for remark in counts if verdict.valid is True and isinstance(remark, Caveat)]
     shown = list(counts)
     others = [remark for remark in counts if remark not in caveats]
-    if "run" in verdict and not verbose:
+    if verdict.run is not None and not verbose:
         shown = [*others[:MAX_REMARKS], *caveats]
-    elif "file" in verdict and not verbose:
+    elif verdict.file is not None and not verbose:
         shown = [remark for remark in counts if remark not in others[:-MAX_REMARKS]]
     for text in shown:
         yield from wrap(text + f" ({counts[text]:,} times)" * (counts[text] > 1), width, "remark: ", GAP)
@@ -365,14 +377,14 @@ def _remarks(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> Iterat
         yield f"--verbose shows {plural(hidden, 'more remark')}."
 
 
-def _commands(verdict: Mapping[str, Any]) -> Iterator[str]:
+def _commands(verdict: StoredVerdict) -> Iterator[str]:
     """Paths and commands are never wrapped: they are there to be copied."""
-    if run := verdict.get("run"):
+    if run := verdict.run:
         yield f"run:    {run}"
         yield command_line("report", "report", run)
-    if verdict.get("replay") and not (run and verdict.get("valid") is True):
-        yield f"repeat: {verdict['replay']}"
-    if verdict.get("valid") is False and run and verdict.get("trace"):
+    if verdict.replay and not (run and verdict.valid is True):
+        yield f"repeat: {verdict.replay}"
+    if verdict.valid is False and run and verdict.trace:
         yield command_line("shrink", "shrink", run)
-    elif verdict.get("valid") is False and "file" in verdict:
+    elif verdict.valid is False and verdict.file is not None:
         yield "next:   add --html FILE.html to see this in a browser"

@@ -5,15 +5,17 @@ Every excerpt of a span of time is made here: for the story of a failure, an out
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right
-from collections import Counter
+from collections import Counter, defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from splitbrain.systems.contract import SECOND
 
 from ..agent.exits import without_colours
 from ..agent.log_times import LOG_TIMES, POLL_SECONDS
-from .log_lines import COMPLAINT, MAX_LINE_CHARACTERS, kind_of, lines_near, timed
+from .log_lines import COMPLAINT, MAX_LINE_CHARACTERS, SAMPLE_BYTES, kind_of, lines_near, timed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -25,6 +27,10 @@ LAG_SECONDS = 3 * POLL_SECONDS
 """A line may be seen this long after the answer that it belongs to."""
 BYTES_BEFORE, BYTES_AFTER = 2 << 20, 256 << 10
 """How much of a log is read on each side of a violation."""
+LOG_NAME = re.compile(r"\.(log|out|err)$|^(LOG|logfile|stdout|stderr)$")
+JOURNAL_NAME = re.compile(r"(?i)\d{3}|wal|journal|raft|commit|data|redo|append")
+MAX_OWN_LOGS = 3
+"""Of a node's own logs, those that were written last are read."""
 
 
 class LogLine(NamedTuple):
@@ -122,6 +128,52 @@ def logs_of_run(run: Path, clocks: RunClocks) -> list[NodeLog]:
         for log in sorted(run.glob("nodes/*/node.log"))
         if log.resolve().is_relative_to(run.resolve())
     ]
+
+
+def own_logs_of_run(run: Path, clocks: RunClocks) -> list[NodeLog]:
+    """Return the logs that servers wrote into their own folders, as far as the run has kept those."""
+    logs = []
+    for folder in sorted(run.glob("nodes/*/")):
+        named = (file for file in folder.rglob("*") if file.parent != folder and LOG_NAME.search(file.name))
+        kept = (file for file in named if file.is_file() and file.resolve().is_relative_to(run.resolve()))
+        texts = sorted(filter(_is_text, kept), key=lambda file: (-file.stat().st_mtime, file))
+        logs += [NodeLog(folder.name, file, clocks.wall_clock) for file in texts[:MAX_OWN_LOGS]]
+    return logs
+
+
+def _is_text(file: Path) -> bool:
+    """Many stores call their journal a log too. That is binary, or its lines have no times of day."""
+    with suppress(OSError), file.open("rb") as content:
+        start = content.read(SAMPLE_BYTES)
+        lines = start.decode("utf-8", "replace").splitlines()
+        is_dated = any(time is not None for time, _ in timed(lines, 0))
+        return b"\0" not in start and (is_dated or (bool(start) and not JOURNAL_NAME.search(file.name)))
+    return False
+
+
+def without_routine(
+    lines: Sequence[LogLine],
+    logged: Sequence[LogLine],
+    calm_until: float,
+    faults: int,
+    closeness: Callable[[LogLine], int],
+) -> list[LogLine]:
+    """Leave out the lines that tell nothing new, unless they are close to the failure.
+
+    A kind of line is routine if its node had logged it often before `calm_until`, and more often than the
+    number of `faults` explains. Of any other kind, a node's first and last lines are kept.
+    """
+    earlier = Counter((line.node, kind_of(line.text)) for line in logged if line.time < calm_until)
+    by_kind = defaultdict(list)
+    for line in lines:
+        by_kind[line.node, kind_of(line.text), closeness(line)].append(line)
+    kept = set[LogLine]()
+    for (node, kind, close), alike in by_kind.items():
+        if earlier[node, kind] <= max(MIN_ROUTINE, faults + 1):
+            kept.update((alike[0], alike[-1]))
+        elif close:
+            kept.add(alike[-1])
+    return [line for line in dict.fromkeys(lines) if line in kept]
 
 
 def most_telling(

@@ -7,7 +7,8 @@ import networkx as nx
 import pytest
 
 from splitbrain.main import main
-from splitbrain.report.real_story import Row, tell
+from splitbrain.report.story.build import tell
+from splitbrain.report.story.rows import Row
 from splitbrain.support.node_logs import NodeLog
 
 ISOLATED = '[:isolated {"n3" #{"n1" "n2"}, "n1" #{"n3"}, "n2" #{"n3"}}]'

@@ -67,4 +67,4 @@ def test_a_jepsen_store_gets_a_report_with_its_faults_and_lost_elements(tmp_path
     said = section(tmp_path / "report.html", "lost")
     assert "n2 2.400 s to 2.800 s 2 11, 13 n1, n2 n2 8.600 s 1 41 n1, n2" in said
     lanes = data_of(tmp_path / "report.html")["run"]["lanes"]
-    assert lanes == [{"name": "partition", "spans": [[1_700_000, 4_200_000, "fault", "partition"]]}]
+    assert lanes == [{"name": "partition", "spans": [[1_700_000, 4_300_000, "fault", "partition"]]}]

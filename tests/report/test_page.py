@@ -183,7 +183,7 @@ def test_faults_are_spans_from_their_begin_to_their_end():
     lines = [nemesis("begin"), *_calls(("write", 1)), nemesis("end"), nemesis("begin", "kill-2")]
     lines += [{"process": "nemesis", "type": "info", "f": "start", "value": None}]
     faults = data_of(_page(lines)[1])["faults"]
-    assert [fault[:3] for fault in faults] == [["kill", 0, 3], ["start", 5, 5], ["kill", 4, None]]
+    assert [fault[:3] for fault in faults] == [["kill", 0, 3], ["kill", 4, None], ["start", 5, 5]]
 
 
 def test_of_a_history_too_long_the_page_holds_what_is_around_the_violation(monkeypatch):

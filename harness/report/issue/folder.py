@@ -23,7 +23,6 @@ from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import Finding, findings, runs_of
-from ...findings.fingerprint import nearest
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE, allowing
 from ...runner.prepare import RunOptions
@@ -42,10 +41,12 @@ from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
+from ..documents.reading import typed
+from ..documents.verdict import StoredVerdict
 from ..real_search import on_ext4
-from ..real_story import story_of
 from ..run_page import kept_verdict
 from ..stored_story import read_story
+from ..story.build import story_of
 from ..text import plural
 from .markdown import Material, render_issue
 from .steps import forming_code
@@ -82,24 +83,24 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     Raises:
         UsageError: the run has no violation, or the folder can't be written or holds other files.
     """
-    verdict = kept_verdict(directory)
-    if not verdict["violations"]:
+    verdict = typed(StoredVerdict, kept_verdict(directory))
+    if not verdict.violations:
         raise UsageError(f"{directory.path} has no violation, so there is no bug to report.")
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
         raise UsageError(f"{target} exists already; name a new or empty folder for --issue.")
-    kinds = dict.fromkeys(violation["kind"] for violation in verdict["violations"])
+    kinds = dict.fromkeys(violation.kind for violation in verdict.violations)
     if kind is not None and kind not in kinds:
         raise UsageError(
             f"{directory.path} has no violation of the kind {kind!r}; it has {', '.join(kinds)}."
         )
-    kind = kind or nearest(verdict["violations"])["kind"]
+    kind = kind or verdict.violations[0].kind
     run = directory
     for example in map(RunDirectory, shrunk_runs(directory.path)):
-        smaller = kept_verdict(example)
-        if any(found["kind"] == kind for found in smaller["violations"]) and _is_shrunk_for(example, kind):
+        smaller = typed(StoredVerdict, kept_verdict(example))
+        if any(found.kind == kind for found in smaller.violations) and _is_shrunk_for(example, kind):
             run = example
             verdict = smaller
-    violation = next(found for found in verdict["violations"] if found["kind"] == kind)
+    violation = next(found for found in verdict.violations if found.kind == kind)
     record = stored_record(run)
     system = system_name(directory, stored_record(directory))
     record = replace(record, spec=with_copies(record.spec, record.code, ADAPTER))
@@ -125,7 +126,9 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             starts=starts,
             forming=forming_code(target / ADAPTER),
             logs=logs,
-            real_story=None if any(logs.values()) else story_of({**verdict, "run": run.path}, violation),
+            real_story=None
+            if any(logs.values())
+            else story_of(replace(verdict, run=str(run.path)), violation),
             recurrence=list(_recurrence(directory, system, kind, record.spec)),
             command=_command(record, target),
             story=read_story(run.path),
@@ -230,9 +233,9 @@ def _functions(run: RunDirectory) -> list[str]:
         return list(dict.fromkeys(event["f"] for event in events if event["type"] == "invoke"))
 
 
-def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: Mapping[str, Any]) -> dict[str, list[str]]:
+def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: StoredVerdict) -> dict[str, list[str]]:
     """Return what each node logged during the run's trial, if it had one."""
-    if not (race := race_of(verdict.get("context"))):
+    if not (race := race_of(verdict.context.trial and {"trial": verdict.context.trial})):
         return {}
     logs = logs_of_run(run.path, record.outcome) if record.outcome else []
     return {

@@ -28,8 +28,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.record import RunRecord
-    from ..real_story import RealStory
+    from ...sweep.report.race import Race
+    from ..documents.evidence import Evidence, StoredViolation
+    from ..documents.verdict import StoredVerdict
     from ..stored_story import Story
+    from ..story.rows import FailureStory
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
@@ -56,8 +59,8 @@ class Material:
 
     system: str
     record: RunRecord
-    violation: Mapping[str, Any]
-    verdict: Mapping[str, Any]
+    violation: StoredViolation
+    verdict: StoredVerdict
     functions: Sequence[str]
     starts: Mapping[str, Mapping[str, Any]]
     logs: Mapping[str, Sequence[str]]
@@ -70,9 +73,15 @@ class Material:
     """What `shrink` has shown of this run's plan, if anything."""
     story: Story | None = None
     """That of a shrunk simulated run."""
-    real_story: RealStory | None = None
+    real_story: FailureStory | None = None
     forming: Sequence[str] = ()
     """The adapter's lines that form the cluster."""
+
+    @property
+    def race(self) -> Race | None:
+        """The trial of the run, if it had one."""
+        trial = self.verdict.context.trial
+        return race_of(trial and {"trial": trial})
 
     @property
     def is_simulated(self) -> bool:
@@ -104,7 +113,7 @@ def block(lines: Sequence[str]) -> str:
 
 def render_issue(material: Material) -> str:
     """Return the report."""
-    context = material.verdict.get("context") or {}
+    context = material.verdict.context
     witness = witness_of(material.violation, context)
     sections = {
         "Version and configuration": _configuration(material),
@@ -130,20 +139,20 @@ def _logs(material: Material) -> Iterator[str]:
 
 def title(material: Material, witness: WitnessView) -> str:
     """Name the symptom and what brings it about."""
-    evidence = material.violation.get("evidence", {})
-    context = material.verdict.get("context") or {}
-    symptom = evidence.get("cause") or {
+    evidence = material.violation.evidence
+    context = material.verdict.context
+    symptom = evidence.cause or {
         "LIVE": "never serves again",
         "UNREADABLE": "a key can't be read any more",
         "LIN": _wrong_answer(witness, evidence),
         **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
     }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
-    needs = evidence.get("signature", {}).get("needs")
-    faults = list(dict.fromkeys(fault["fault"] for fault in context.get("faults", ())))
+    needs = evidence.signature.needs
+    faults = list(dict.fromkeys(fault.fault for fault in context.faults or ()))
     if needs is not None:
         faults = [fault for fault in faults if fault.rpartition(":")[2] in needs]
     link = "in a test with"
-    if "needs" in material.shrunk or "trial" in context:
+    if "needs" in material.shrunk or context.trial is not None:
         link = "after"
     when = (
         f"{link} {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
@@ -155,11 +164,13 @@ def title(material: Material, witness: WitnessView) -> str:
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
 
 
-def _wrong_answer(witness: WitnessView, evidence: Mapping[str, Any]) -> str:
+def _wrong_answer(witness: WitnessView, evidence: Evidence) -> str:
+    if evidence.title:
+        return evidence.title
     if witness.blamed is None:
         return "not linearizable"
     function = witness.blamed.label.split()[0]
-    if function in ("read", "get") and "overwritten_by" in evidence:
+    if function in ("read", "get") and evidence.overwritten_by is not None:
         return f"a `{function}` returned an overwritten value"
     return f"`{function}` has an impossible result"
 
@@ -216,8 +227,8 @@ def _configuration(material: Material) -> Iterator[str]:
 
 
 def _expected(material: Material) -> Iterator[str]:
-    kind = material.violation["kind"]
-    failed = [check["checker"] for check in material.verdict["checks"] if check["valid"] is False]
+    kind = material.violation.kind
+    failed = [check.checker for check in material.verdict.checks if check.valid is False]
     summaries = material.record.summaries
     stated = [
         f"{summaries[name].removesuffix('.')} (the property `{name}`)"
@@ -232,7 +243,7 @@ def _expected(material: Material) -> Iterator[str]:
         yield text(
             f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
         )
-    if beyond := material.verdict["reason"].partition(BEYOND_THE_MODEL)[2]:
+    if beyond := material.verdict.reason.partition(BEYOND_THE_MODEL)[2]:
         yield text(f"The test's description of the system does not claim that. {BEYOND_THE_MODEL}{beyond}")
 
 
@@ -244,7 +255,7 @@ def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
         )
         rows = ["| position | sent | answered | client | node | operation and result | |", "|---" * 7 + "|"]
         for event in events:
-            ended = event.complete is not None and event.end_time
+            ended = event.complete is not None and not event.failed and event.end_time
             answered = clock(ended) if ended else "failed or timed out"
             cells = (
                 "" if event.position is None else str(event.position),
@@ -261,10 +272,10 @@ def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
         yield "\n".join(f"{number}. {text(step)}" for number, step in enumerate(witness.story, 1))
     if witness.where:
         yield text(witness.where)
-    if race := race_of(material.verdict.get("context")):
+    if race := material.race:
         yield "The messages, without their values, in the order in which they ran:"
         yield block(render_race(race, WIDTH))
-    yield from map(text, (material.verdict.get("context") or {}).get("strike", {}).get("lost", ()))
+    yield from map(text, material.verdict.context.strike.lost)
     yield from map(text, filter(None, [which_files(material.shrunk)]))
     for name, content in witness.details:
         if not name.startswith("log of "):  # those have a section of their own
@@ -277,7 +288,7 @@ def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
 def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     spec, outcome = material.record.spec, material.record.outcome
     rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
-    context = material.verdict.get("context") or {}
+    context = material.verdict.context
     faults = fault_steps(
         outcome.faults if outcome else (), context, until=None if witness.is_open else witness.moment
     )
@@ -300,7 +311,7 @@ def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     elif COMPOSE in spec.settings and not material.record.code:
         load = ["Run its test commands, or else its health checks, again and again."]
         finals = []
-    if race := race_of(context):
+    if race := material.race:
         load = []
         faults = [text(step) for step in trial_steps(race.trial)]
     elif spec.plan.trials:

@@ -7,7 +7,7 @@ import re
 from contextlib import suppress
 from itertools import groupby
 from textwrap import dedent
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
@@ -18,6 +18,8 @@ from ...judging.remarks.disk_faults import point_of
 from ...plugins import registry
 from ...servers.faults.upgrade import Upgrade
 from ...sweep.report.race import call_in_words
+from ..documents.reading import Json, typed
+from ..documents.verdict import Context, StoredFault
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -58,19 +60,16 @@ def _forms(method: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
     return method.name == "form" or "'form'" in hooks
 
 
-def fault_steps(
-    records: Sequence[FaultRecord], context: Mapping[str, Any], *, until: float | None
-) -> list[str]:
+def fault_steps(records: Sequence[FaultRecord], context: Context | Json, *, until: float | None) -> list[str]:
     """Return a sentence for each fault that began before a second of the run, and one for each series."""
-    fault_contexts = {fault["id"]: fault for fault in context.get("faults", ())}
-    last_strike = context.get("strike", {}).get("id")
+    context = typed(Context, context)
+    fault_contexts = {fault.id: fault for fault in context.faults or ()}
+    last_strike = context.strike.id
     began = sorted(
         (record for record in records if record.id in fault_contexts),
-        key=lambda r: fault_contexts[r.id]["began"],
+        key=lambda r: fault_contexts[r.id].began,
     )
-    began = [
-        r for r in began if until is None or fault_contexts[r.id]["began"] <= until or r.id == last_strike
-    ]
+    began = [r for r in began if until is None or fault_contexts[r.id].began <= until or r.id == last_strike]
     steps = list(_steps(began, fault_contexts, last_strike))
     if len(steps) > MAX_STEPS:
         steps[: -MAX_STEPS + 1] = [f"Inject the first {len(steps) - MAX_STEPS + 1} faults of `plan.json`."]
@@ -98,13 +97,13 @@ def trial_steps(trial: Trial) -> Iterator[str]:
 
 
 def _steps(
-    records: Sequence[FaultRecord], fault_contexts: Mapping[str, Any], last_strike: str | None
+    records: Sequence[FaultRecord], fault_contexts: Mapping[str | None, StoredFault], last_strike: str | None
 ) -> Iterator[str]:
     for _, group in groupby(
         records, key=lambda record: record.id == last_strike or record.series or record.id
     ):
         first, *others = group
-        start = fault_contexts[first.id]["began"]
+        start = fault_contexts[first.id].began
         if not others:
             yield _sentence(first, fault_contexts[first.id])
             continue
@@ -113,10 +112,8 @@ def _steps(
         yield f"From {start:.1f} s on, {len(others) + 1} times: {begin}, and {end}."
 
 
-def _sentence(record: FaultRecord, fault_context: Mapping[str, Any]) -> str:
-    begin, end = _phrases(
-        record, listed(record.nodes) if record.nodes else "the nodes", fault_context["effect"]
-    )
+def _sentence(record: FaultRecord, fault_context: StoredFault) -> str:
+    begin, end = _phrases(record, listed(record.nodes) if record.nodes else "the nodes", fault_context.effect)
     moment = ""
     if point := point_of(record):
         call, _, path = point["effect"].partition(" ")
@@ -136,7 +133,7 @@ def _sentence(record: FaultRecord, fault_context: Mapping[str, Any]) -> str:
     lasted = ((record.ended or 0) - (record.began or 0)) / SECOND
     when = "At once" if lasted < AT_ONCE_SECONDS else f"After {lasted:.2f} s"
     ending = f" {when}, {end}." if end and record.ended is not None else ""
-    return f"At {fault_context['began']:.1f} s,{moment} {begin}{details}.{ending}"
+    return f"At {fault_context.began:.1f} s,{moment} {begin}{details}.{ending}"
 
 
 def _by_hand(name: str) -> tuple[str, ...]:

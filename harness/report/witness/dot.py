@@ -6,14 +6,18 @@ line ends, escapes that mean something to Graphviz) is quoted in one place.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from ..documents.reading import Json, typed
+from ..documents.verdict import StoredVerdict
 from ..text import printable, wrap
 from .orders import orders_graph
 from .view import WitnessView, witness_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
+
+    from ..documents.evidence import StoredViolation
 
 
 HEADING_CHARS = 90
@@ -28,9 +32,10 @@ EDGE_STYLES = {
 }
 
 
-def render_dot(verdict: Mapping[str, Any]) -> str | None:
+def render_dot(verdict: StoredVerdict | Json) -> str | None:
     """Return a directed graph of each violation that names operations; None if none does."""
-    witnesses = (witness_of(each, verdict.get("context")) for each in verdict.get("violations", ()))
+    verdict = typed(StoredVerdict, verdict)
+    witnesses = (witness_of(each, verdict.context) for each in verdict.violations)
     shown = [each for each in witnesses if each.operations]
     if not shown:
         return None
@@ -48,15 +53,15 @@ def render_dot(verdict: Mapping[str, Any]) -> str | None:
             *(f"    {line}" for line in _violation(f"v{number}", witness)),
             "  }",
         ]
-    for number, violation in enumerate(verdict["violations"]):
+    for number, violation in enumerate(verdict.violations):
         lines += _orders(f"orders{number}", violation)
     return "\n".join([*lines, "}", ""])
 
 
-def _orders(prefix: str, violation: Mapping[str, Any]) -> Iterator[str]:
+def _orders(prefix: str, violation: StoredViolation) -> Iterator[str]:
     if not (graph := orders_graph(violation)):
         return
-    key = violation["evidence"].get("key")
+    key = violation.evidence.key
     heading = "Every order, and where it ends" + ("" if key is None else f", on key {key}")
     yield f"  subgraph cluster_{prefix} {{"
     yield f'    label={_quoted(heading)}; color="#dadce0";'

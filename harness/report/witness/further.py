@@ -15,6 +15,8 @@ from itertools import groupby, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+import msgspec
+
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.isolation import levels
 from splitbrain.checkers.isolation.check import check_isolation
@@ -28,6 +30,8 @@ from splitbrain.histories.directories import files_of
 from splitbrain.histories.errors import HistoryError
 from splitbrain.histories.history import INFO, OK
 
+from ..documents.evidence import StoredViolation
+from ..documents.reading import typed
 from ..history_data import time_text
 from ..text import plural, printable
 from .labels import label_of, value_text
@@ -37,6 +41,8 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History, Operation
+
+    from ..documents.verdict import StoredVerdict
 
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
 STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
@@ -68,8 +74,8 @@ class PrefixView(NamedTuple):
     optional: Sequence[StepRow] = ()
 
 
-def _model(verdict: Mapping[str, Any]) -> Model | None:
-    return next((each() for each in BUILT_IN if each.name == verdict.get("model")), None)
+def _model(verdict: StoredVerdict) -> Model | None:
+    return next((each() for each in BUILT_IN if each.name == verdict.model), None)
 
 
 def _at(history: History, position: int) -> Operation:
@@ -83,17 +89,17 @@ def _row(history: History, operation: Operation, says: str) -> StepRow:
 
 
 def prefix_of(
-    violation: Mapping[str, Any],
-    verdict: Mapping[str, Any],
+    violation: StoredViolation,
+    verdict: StoredVerdict,
     history: History,
     proof: Mapping[str, Any] | None,
 ) -> PrefixView | None:
     """Return the longest valid prefix before a violation of linearizability, if there is one to show."""
-    evidence = violation.get("evidence") or {}
+    evidence = violation.evidence
     model = _model(verdict)
-    cut = evidence.get("furthest") or evidence.get("cut")
-    stuck = cut["stuck"] if cut else evidence.get("stuck")
-    if violation.get("kind") != "LIN" or stuck is None or "anomaly" in evidence or not history:
+    cut = evidence.furthest or evidence.cut
+    stuck = cut.stuck if cut else evidence.stuck
+    if violation.kind != "LIN" or stuck is None or evidence.anomaly is not None or not history:
         return None
     prefix = None
     if model is not None and not model.dependencies:
@@ -103,19 +109,19 @@ def prefix_of(
             )
     if prefix is not None and prefix.illegal:
         return PrefixView(
-            f"key {show(evidence['key'])}" if history.keyed else "the history",
+            f"key {show(evidence.key)}" if history.keyed else "the history",
             len(prefix.steps),
             [_row(history, each, show(state)) for each, state in prefix.steps[-STEPS_SHOWN:]],
             printable(show(prefix.state)),
             [_row(history, each, why) for each, why in prefix.illegal],
             [_row(history, each, show(state)) for each, state in prefix.optional[-OPTIONAL_SHOWN:]],
         )
-    if not cut or "order" not in cut:
+    if cut is None or cut.order is None:
         return None
     # A user's model is not run for a page, so this is how far its search of the witness came.
-    steps = [_row(history, _at(history, each), "") for each in cut["order"][-STEPS_SHOWN:]]
-    illegal = _row(history, _at(history, stuck), f"the model refuses it in the state {cut['words']}")
-    return PrefixView("the operations above", cut["order_in_all"], steps, printable(cut["words"]), [illegal])
+    steps = [_row(history, _at(history, each), "") for each in cut.order[-STEPS_SHOWN:]]
+    illegal = _row(history, _at(history, stuck), f"the model refuses it in the state {cut.words}")
+    return PrefixView("the operations above", cut.order_in_all, steps, printable(cut.words), [illegal])
 
 
 class Anomalies(NamedTuple):
@@ -125,35 +131,37 @@ class Anomalies(NamedTuple):
     """The strongest level that holds; None if none does, and "" if that is not known."""
     counts: Sequence[tuple[str, int]]
     is_all: bool
-    further: Sequence[Mapping[str, Any]] = ()
+    further: Sequence[StoredViolation] = ()
     """The violations that the verdict lacks, if they share no transaction with an earlier one."""
 
 
-def anomalies_of(verdict: Mapping[str, Any], history: History, seconds: float = SECONDS) -> Anomalies | None:
+def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECONDS) -> Anomalies | None:
     """Count the anomalies of transactions that share no transaction.
 
     The checker shows one cycle of each class. So forget what the transactions of each witness have read,
     which invents no anomaly, and check again.
     """
     found = [
-        each["evidence"] for each in verdict.get("violations", ()) if "holds" in (each.get("evidence") or {})
+        violation.evidence
+        for violation in verdict.violations
+        if violation.evidence.holds is not msgspec.UNSET
     ]
     if not found:
         return None
-    holds = found[0]["holds"]
-    level = verdict["checks"][0]["checker"]
+    holds = None if found[0].holds is None else str(found[0].holds)
+    level = verdict.checks[0].checker
     model = _model(verdict)
     counts: Counter[str] = Counter()
-    further: list[Mapping[str, Any]] = []
-    totals = Counter[str]({evidence["anomaly"]: evidence.get("times", 1) for evidence in found})
+    further: list[StoredViolation] = []
+    totals = Counter[str]({str(evidence.anomaly): evidence.times or 1 for evidence in found})
     budget = Budget(seconds)
     forgotten = set[int]()
     for _ in range(MAX_ROUNDS):
         fresh = set[int]()
         for each in found:
-            members = {bisect_left(history.invoke, operation["position"]) for operation in each["operations"]}
+            members = {bisect_left(history.invoke, operation.position) for operation in each.operations}
             is_new = any(history.status[index] == OK for index in members - forgotten - fresh)
-            counts[each["anomaly"]] += is_new or not forgotten
+            counts[str(each.anomaly)] += is_new or not forgotten
             fresh |= members
         if fresh <= forgotten or model is None or not model.dependencies or level not in levels.LEVELS:
             break
@@ -166,13 +174,14 @@ def anomalies_of(verdict: Mapping[str, Any], history: History, seconds: float = 
                 result.valid is True or forgotten.issuperset(range(len(history))),
                 further,
             )
-        found = [each.evidence for each in result.violations]
+        again = [typed(StoredViolation, violation.to_json()) for violation in result.violations]
+        found = [violation.evidence for violation in again]
         altered = {history.invoke[index] for index in forgotten}
         further += [
-            violation.to_json()
-            for violation in result.violations
-            if "times" not in violation.evidence  # that would count only what has not been forgotten
-            and altered.isdisjoint(operation["position"] for operation in violation.evidence["operations"])
+            violation
+            for violation in again
+            if violation.evidence.times is None  # that would count only what has not been forgotten
+            and altered.isdisjoint(operation.position for operation in violation.evidence.operations)
         ]
     return Anomalies(holds, _named(counts | totals), is_all=False, further=further)
 
@@ -202,14 +211,14 @@ class LostRow(NamedTuple):
     lacking: str
 
 
-def lost_rows(violations: Sequence[Mapping[str, Any]], history: History) -> tuple[list[LostRow], int]:
+def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[list[LostRow], int]:
     """Return the rows of the table of lost elements, by node and time, and how many elements there are."""
     lacking: dict[Any, list[Operation]] = {}
-    for evidence in (each.get("evidence") or {} for each in violations):
-        if isinstance(evidence.get("lost"), list) and evidence.get("stuck") is not None:
-            read = _at(history, evidence["stuck"])
+    for evidence in (violation.evidence for violation in violations):
+        if evidence.lost is not None and evidence.stuck is not None:
+            read = _at(history, evidence.stuck)
             key = history.key[read.index]
-            lost = set(map(freeze, evidence["lost"]))
+            lost = set(map(freeze, evidence.lost))
             for each in _final_reads(history, read):
                 for element in lost.difference(map(freeze, each.result) if each.index != read.index else ()):
                     lacking.setdefault((key, element), []).append(each)

@@ -119,7 +119,8 @@ def _is_named(step: TransactionStep, tokens: Collection[str]) -> bool:
 
 
 def _title(operation: WitnessEvent) -> str:
-    return f"transaction {operation.position}{' (outcome unknown)' if operation.complete is None else ''}"
+    outcome = " (failed)" if operation.failed else " (outcome unknown)" if operation.complete is None else ""
+    return f"transaction {operation.position}{outcome}"
 
 
 def _lines(

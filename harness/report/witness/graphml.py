@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
-
 import networkx as nx
 
+from ..documents.reading import Json, typed
+from ..documents.verdict import StoredVerdict
 from .orders import orders_graph
 from .view import witness_of
 
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
-
-def render_graphml(verdict: Mapping[str, Any]) -> str | None:
+def render_graphml(verdict: StoredVerdict | Json) -> str | None:
     """Return one graph of all violations that name operations; None if none does.
 
     Programs take each node for an operation, so configurations are added only for `--method graph`.
     """
-    witnesses = (witness_of(each, verdict.get("context")) for each in verdict.get("violations", ()))
+    verdict = typed(StoredVerdict, verdict)
+    witnesses = (witness_of(each, verdict.context) for each in verdict.violations)
     whole: nx.DiGraph[str] = nx.DiGraph()
     for number, witness in enumerate(each for each in witnesses if each.operations):
         graph = witness.graph()
@@ -28,7 +26,7 @@ def render_graphml(verdict: Mapping[str, Any]) -> str | None:
             whole.add_node(f"v{number}_{position}", violation=witness.summary, **fields)
         for source, target, edge in graph.edges(data=True):
             whole.add_edge(f"v{number}_{source}", f"v{number}_{target}", **edge)
-    for number, violation in enumerate(verdict["violations"] if verdict.get("method") == "graph" else ()):
+    for number, violation in enumerate(verdict.violations if verdict.method == "graph" else ()):
         orders = orders_graph(violation)
         prefix = f"orders{number}"
         for node, fields in orders.nodes(data=True):

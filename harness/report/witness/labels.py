@@ -12,10 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed, name_of_key
 
+from ..documents.evidence import ShownOperation
+from ..documents.reading import Json, typed
 from ..text import as_json, plural, printable, shorten
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
 OBSERVERS = ("read", "get", "list", "cas", "txn")
 READS, ADDS = ("read", "final-read"), ("add", "broadcast")
@@ -26,11 +28,19 @@ REMOVALS = ("dequeue", "pop", "poll", "peek")
 MAX_WHOLE_LIST_ITEMS = 6
 MAX_VALUE_CHARS = 160
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|-?\w+(?:\.\d+)?')
+_LONG_NUMBER = re.compile(r"(?<![\w.])(-?\d{3})\d{6,}(\d{4})(?![\w.])")
 
 
 def tokens_of(sentences: Iterable[str]) -> set[str]:
     """Return the words, numbers and quoted strings of some sentences."""
     return {token for sentence in sentences for token in _TOKEN.findall(sentence)}
+
+
+def with_short_numbers(label: str, mentioned: Collection[str]) -> str:
+    """Leave out the middle of each long number that no sentence mentions."""
+    return _LONG_NUMBER.sub(
+        lambda found: found[0] if found[0] in mentioned else f"{found[1]}…{found[2]}", label
+    )
 
 
 def value_text(value: Any, mentioned: Collection[str] = ()) -> str:
@@ -45,15 +55,12 @@ def value_text(value: Any, mentioned: Collection[str] = ()) -> str:
     return shorten(f"[{', '.join(parts)}]", 2 * MAX_VALUE_CHARS)
 
 
-def steps_of(operation: Mapping[str, Any]) -> Sequence[Sequence[Any]]:
+def steps_of(operation: ShownOperation) -> Sequence[Sequence[Any]]:
     """Return the [function, key, value] steps of a transaction; none for any other operation."""
-    steps = operation.get("result" if operation.get("status") == "ok" else "value")
-    fits = (
-        operation.get("f") == "txn"
-        and isinstance(steps, (list, tuple))
-        and all(isinstance(each, (list, tuple)) and len(each) == 3 for each in steps)
-    )
-    return steps if fits and steps else ()
+    steps = operation.result if operation.status == "ok" else operation.value
+    if operation.f != "txn" or not isinstance(steps, (list, tuple)):
+        return ()
+    return steps if all(isinstance(step, (list, tuple)) and len(step) == 3 for step in steps) else ()
 
 
 def step_text(step: Sequence[Any], mentioned: Collection[str] = ()) -> str:
@@ -63,34 +70,35 @@ def step_text(step: Sequence[Any], mentioned: Collection[str] = ()) -> str:
 
 
 def label_of(
-    operation: Mapping[str, Any], mentioned: Collection[str] = (), elements: Sequence[Any] = ()
+    operation: ShownOperation | Json, mentioned: Collection[str] = (), elements: Sequence[Any] = ()
 ) -> str:
     """Return what an operation did and saw. `elements` are those of a set that the witness is about."""
-    f = printable(str(operation.get("f")))
+    operation = typed(ShownOperation, operation)
+    f = printable(str(operation.f))
     rest = _arguments(operation, mentioned, elements)
-    if operation.get("key") is not None:
-        return f"{f} {name_of_key(operation['key'])}{rest and ': '}{rest}"
+    if operation.key is not None:
+        return f"{f} {name_of_key(operation.key)}{rest and ': '}{rest}"
     return f"{f}: {rest}" if rest == "empty" else f"{f} {rest}".rstrip()
 
 
-def _arguments(operation: Mapping[str, Any], mentioned: Collection[str], elements: Sequence[Any]) -> str:  # noqa: PLR0911 - one return a shape
-    f = operation.get("f")
-    value = operation.get("value")
-    result = operation.get("result")
-    returned = operation.get("status") == "ok"
+def _arguments(operation: ShownOperation, mentioned: Collection[str], elements: Sequence[Any]) -> str:  # noqa: PLR0911 - one return a shape
+    f = operation.f
+    value = operation.value
+    result = operation.result
+    returned = operation.status == "ok"
 
     def text(each: Any) -> str:
         return value_text(each, mentioned)
 
     if f == "cas" and isinstance(value, (list, tuple)) and len(value) == 2:
-        return f"{text(value[0])} -> {text(value[1])}{'' if operation.get('applied', True) else ', unequal'}"
+        return f"{text(value[0])} -> {text(value[1])}{'' if operation.applied else ', unequal'}"
     if steps := steps_of(operation):
         return ", ".join(step_text(each, mentioned) for each in steps)
     if returned and f in SET_OPERATIONS and isinstance(result, (list, tuple)) and len(result) == 2:
         return f"{text(value)} -> {text(result[1])}"
     if returned and f in READS and isinstance(result, (list, tuple)):
-        if "found" in operation:
-            return _part_of_set(operation["found"], result, elements)
+        if operation.found is not None:
+            return _part_of_set(operation.found, result, elements)
         if elements and len(result) > MAX_WHOLE_LIST_ITEMS:
             return _part_of_set(len(result), [each for each in elements if each in result], elements)
     if returned and f in OBSERVERS:
@@ -98,7 +106,11 @@ def _arguments(operation: Mapping[str, Any], mentioned: Collection[str], element
     answered = returned and result is not None
     if value is None:
         return text(result) if answered else "empty" if returned and f in REMOVALS else ""
-    return f"{text(value)} -> {text(result)}" if answered and result != value else text(value)
+    return (
+        f"{text(value)} -> {text(result)}"
+        if answered and (result != value or f == "propose")
+        else text(value)
+    )
 
 
 def _part_of_set(found: int, present: Sequence[Any], elements: Sequence[Any]) -> str:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ..text import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     import networkx as nx
 
+    from ..documents.evidence import StoredViolation
 
-def orders_graph(violation: Mapping[str, Any]) -> nx.DiGraph[int]:
+
+def orders_graph(violation: StoredViolation) -> nx.DiGraph[int]:
     """Return the graph, which is empty if the witness was too large for one.
 
     Node 0 is the start. A node's `label` is its state, and an edge's is its operation. An operation that the
@@ -20,14 +22,14 @@ def orders_graph(violation: Mapping[str, Any]) -> nx.DiGraph[int]:
     """
     import networkx as nx  # the page of a pass does without it
 
-    orders = (violation.get("evidence") or {}).get("orders", {})
+    orders = violation.evidence.orders
     graph: nx.DiGraph[int] = nx.DiGraph()
-    for number, state in enumerate(orders.get("states", ())):
+    for number, state in enumerate(orders.states):
         graph.add_node(number, label=printable(state), dead_end=False)
-    for step in orders.get("steps", ()):
-        if (target := step["to"]) is None:
+    for step in orders.steps:
+        if (target := step.target) is None:
             graph.add_node(target := len(graph), label="impossible", dead_end=True)
-        graph.add_edge(step["from"], target, label=printable(step["operation"]))
+        graph.add_edge(step.source, target, label=printable(step.operation))
     return graph
 
 
@@ -43,7 +45,8 @@ def draw_orders(graph: nx.DiGraph[int]) -> str:
             node = graph.nodes[target]
             result = "✗ impossible in this state" if node["dead_end"] else f"leaves {node['label']}"
             if target in meetings:
-                result += f"{', and goes on as at' * (target in seen)} [{meetings[target]}]"
+                junction = f"junction {meetings[target]}"
+                result += f", and goes on as at {junction}" if target in seen else f" ({junction})"
             yield f"{indent}{branch} {graph.edges[source, target]['label']}  {result}"
             if target not in seen:
                 seen.add(target)

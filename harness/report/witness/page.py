@@ -7,17 +7,19 @@ is drawn on a canvas, only as far as it is in view, so that 100,000 operations o
 from __future__ import annotations
 
 from bisect import bisect_left
+from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.history import LAST
 
-from ...findings.fingerprint import title_of_run
+from ..documents.reading import Json, typed
+from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text
 from ..pages import for_script, render
-from ..real_story import story_of
 from ..run_timeline import lanes, notes_data
+from ..story.build import story_of
 from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
@@ -31,6 +33,8 @@ if TYPE_CHECKING:
 
     from splitbrain.histories import History
 
+    from ..documents.evidence import StoredViolation
+
 
 MAX_WITNESSES = 10
 MIN_CHARTED, MAX_CHARTED_SECONDS = 50, 30 * 86_400
@@ -39,16 +43,44 @@ DATA_EDGES = ("reads", "overwrites")
 """The edges that say where a value came from."""
 
 
-def render_page(verdict: Mapping[str, Any], history: History, proof: Mapping[str, Any] | None = None) -> str:
+@dataclass
+class OperationRow:
+    """An operation in the table of a witness, with the fields of its line that no model judged."""
+
+    event: WitnessEvent
+    why: str
+    role: str
+    unread: str = ""
+
+
+class Section(NamedTuple):
+    """What `violation.html` shows of a violation. With `graph`, its figure is a graph of transactions."""
+
+    witness: WitnessView
+    graph: bool
+    figure: str
+    orders: str
+    operations: Sequence[OperationRow]
+
+    @property
+    def focus(self) -> int | None:
+        """The position at which the timeline opens."""
+        return (self.witness.blamed or self.operations[-1].event).position
+
+
+def render_page(
+    verdict: StoredVerdict | Json, history: History, proof: Mapping[str, Any] | None = None
+) -> str:
     """Return the page of a verdict on a history; `proof` is the certificate of a valid one."""
+    verdict = typed(StoredVerdict, verdict)
     parts = common_parts(verdict, history, proof, with_charts=True)
-    hint = where_the_proof_is(verdict) if verdict["valid"] != "unknown" else ""
-    remarks = [printable(each) for each in dict.fromkeys([*history.notes, *verdict.get("remarks", ())])]
+    hint = where_the_proof_is(verdict) if verdict.valid != "unknown" else ""
+    remarks = [printable(each) for each in dict.fromkeys([*history.notes, *verdict.remarks])]
     return render("witness.html", **parts, proof=hint, remarks=remarks, facts=list(_facts(verdict, history)))
 
 
 def common_parts(
-    verdict: Mapping[str, Any],
+    verdict: StoredVerdict,
     history: History,
     proof: Mapping[str, Any] | None = None,
     more: Mapping[str, Any] | None = None,
@@ -59,39 +91,39 @@ def common_parts(
 
     `with_charts` adds the data for the charts of a history that is no run.
     """
-    violations = verdict.get("violations", ())
+    violations = list(verdict.violations)
     lost, lost_in_all = lost_rows(violations, history)
-    losses = [each for each in violations if "lost" in (each.get("evidence") or {})]
+    losses = [each for each in violations if each.evidence.lost is not None]
     if lost:  # the table has them all
         violations = [each for each in violations if not any(each is loss for loss in losses[1:])]
     anomalies = anomalies_of(verdict, history)
     violations += anomalies.further if anomalies else ()
-    kinds = [each.get("kind") for each in violations]
+    kinds = [each.kind for each in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
-    sections = [section_of(violations[number], verdict.get("context"), f"v{number + 1}") for number in chosen]
-    for row in (row for each in sections for row in each["operations"]):
-        row["unread"] = unread_text(history, bisect_left(history.invoke, row["event"].position))
-    spots = [_spot(each) for each in sections if each["operations"]]
-    data = history_data(
-        history, spots[0]["focus"] if spots else None, proof if verdict["valid"] is True else None
-    )
-    context = verdict.get("context") or {}
+    sections = [section_of(violations[number], verdict.context, f"v{number + 1}") for number in chosen]
+    for row in (row for section in sections for row in section.operations):
+        row.unread = unread_text(history, bisect_left(history.invoke, row.event.position or 0))
+    with_operations = [section for section in sections if section.operations]
+    spots = [_spot(section) for section in with_operations]
+    near = with_operations[0].focus if with_operations else None
+    data = history_data(history, near, proof if verdict.valid is True else None)
+    context = verdict.context
     if with_charts:  # Jepsen may call a partition just "start"
-        names = {round(fault["began"] * 1e6): fault["fault"] for fault in context.get("faults", ())}
+        names = {round(fault.began * 1e6): fault.fault for fault in context.faults or ()}
         data["faults"] = [
             (names.get(began, name), begin, end, began, ended)
             for name, begin, end, began, ended in data["faults"]
         ]
     charts = _charts(data, history, sections) if with_charts else {}
     origin = origin_of(history)
-    word = WORDS[verdict["valid"]]
-    source = printable(str(verdict.get("file") or verdict.get("run") or "a history"))
-    is_of_a_test = "run" in verdict or "logs" in context
-    first = sections[0]["witness"] if sections else None
+    word = WORDS[verdict.valid]
+    source = printable(str(verdict.file or verdict.run or "a history"))
+    is_of_a_test = verdict.run is not None or context.logs is not None
+    first = sections[0].witness if sections else None
     return {
         "title": f"{word.capitalize()}: {source}",
-        "heading": printable(title_of_run(verdict.get("violations", ()))) if is_of_a_test else "",
+        "heading": printable(verdict.title) if is_of_a_test else "",
         "real_story": story_of(verdict),
         "word": word,
         "source": source,
@@ -116,9 +148,7 @@ def common_parts(
     }
 
 
-def _charts(
-    data: Mapping[str, Any], history: History, sections: Sequence[Mapping[str, Any]]
-) -> dict[str, Any]:
+def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Section]) -> dict[str, Any]:
     """Return the data of the charts as a run has them, if the history has times in a known unit."""
     if data["time"] is None or data["ticks"] or len(history) < MIN_CHARTED:
         return {}
@@ -127,14 +157,14 @@ def _charts(
     if ended > MAX_CHARTED_SECONDS * 10**6:  # its clock did not begin with the test
         return {}
     faults = [
-        {"fault": name, "effect": name, "began": began / 1e6, "ended": None if end is None else end / 1e6}
+        StoredFault(fault=name, effect=name, began=began / 1e6, ended=None if end is None else end / 1e6)
         for name, _, _, began, end in data["faults"]
         if began is not None
     ]
-    moment = sections[0]["witness"].moment if sections else None
+    moment = sections[0].witness.moment if sections else None
     run = {
         "ended": ended,
-        "lanes": lanes({"context": {"faults": faults}, "violations": []}, {}, {}, ended * MICROSECOND),
+        "lanes": lanes(StoredVerdict(context=Context(faults=tuple(faults))), {}, {}, ended * MICROSECOND),
         "skips": [],
         "moment": None if moment is None else round(moment * 1e6),
         **notes_data({}, None),
@@ -142,42 +172,39 @@ def _charts(
     return {"run": run}
 
 
-def _facts(verdict: Mapping[str, Any], history: History) -> Iterator[tuple[str, str]]:
-    if verdict.get("model"):
-        yield "model", str(verdict["model"])
+def _facts(verdict: StoredVerdict, history: History) -> Iterator[tuple[str, str]]:
+    if verdict.model:
+        yield "model", str(verdict.model)
     yield "operations", f"{len(history):,}"
     if history.keyed:
         yield "keys", f"{len(history.keys):,}"
-    method = str(verdict.get("method") or UNDECIDED)
+    method = str(verdict.method or UNDECIDED)
     yield "decided by", "no method" if method == UNDECIDED else method
-    yield "time to decide", f"{float(verdict.get('seconds') or 0.0):.3f} s"
+    yield "time to decide", f"{float(verdict.seconds or 0.0):.3f} s"
 
 
-def section_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None, name: str) -> dict[str, Any]:
+def section_of(violation: StoredViolation, context: Context, name: str) -> Section:
     """Return what `violation.html` needs of a violation. `name` tells its picture from others on the page."""
     witness = witness_of(violation, context)
     labels = {each.position: each.label for each in witness.operations}
     graph = bool(witness.operations) and all(each.steps for each in witness.operations)
     cited = [each for each in witness.cited if each.position is not None]
-    return {
-        "name": name,
-        "witness": witness,
-        "graph": graph,
-        "figure": (draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
-        "orders": draw_orders(orders_graph(violation)),
-        "labels": labels,
-        "operations": [_row(each, witness, labels) for each in witness.operations or cited],
-    }
+    return Section(
+        witness=witness,
+        graph=graph,
+        figure=(draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
+        orders=draw_orders(orders_graph(violation)),
+        operations=[_row(each, witness, labels) for each in witness.operations or cited],
+    )
 
 
-def _row(operation: WitnessEvent, witness: WitnessView, labels: Mapping[int | None, str]) -> dict[str, Any]:
+def _row(operation: WitnessEvent, witness: WitnessView, labels: Mapping[int | None, str]) -> OperationRow:
     on_cycle = any(operation.position in edge[:2] for edge in witness.cycle)
-    return {
-        "event": operation,
-        "unread": "",
-        "why": "; ".join(dict.fromkeys(_reasons(operation, witness, labels))) or "part of the contradiction",
-        "role": "stuck" if operation.blamed else "cycle" if on_cycle else "plain",
-    }
+    return OperationRow(
+        event=operation,
+        why="; ".join(dict.fromkeys(_reasons(operation, witness, labels))) or "part of the contradiction",
+        role="stuck" if operation.blamed else "cycle" if on_cycle else "plain",
+    )
 
 
 def _reasons(
@@ -194,17 +221,19 @@ def _reasons(
     for edge in witness.edges:
         if edge.source == operation.position and edge.why in DATA_EDGES and edge not in witness.cycle:
             yield edge.text
+    if operation.failed and not operation.says:
+        yield "it failed, so it must not have taken effect"
     if operation.complete is None and not operation.says:
         yield "its outcome is unknown: it may have taken effect at any later time, or never"
 
 
-def _spot(section: Mapping[str, Any]) -> dict[str, Any]:
+def _spot(section: Section) -> dict[str, Any]:
     """Return where the script opens, and what it marks there."""
-    witness, rows = section["witness"], section["operations"]
+    witness, rows = section.witness, section.operations
     key = None if witness.key is None else key_text(witness.key)
     return {
         "name": f"{witness.kind}, {plural(len(rows), 'operation')}" if key is None else f"key {key}",
         "key": key,
-        "focus": (witness.blamed or rows[-1]["event"]).position,
-        "marks": [[each["event"].position, each["role"], each["why"]] for each in rows],
+        "focus": section.focus,
+        "marks": [[row.event.position, row.role, row.why] for row in rows],
     }

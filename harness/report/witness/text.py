@@ -21,10 +21,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from .view import WitnessEvent, WitnessView
+    from .where import FaultWindow
 
 HEADS = ("time", "node", "process", "client", "position", "line")
 MIN_LABEL_COLUMNS = 24
 MAX_LOG_LINES = 12
+MAX_FAULT_ROWS = 12
 MAX_QUOTED_LINES = 10
 BAR_END_CHARS = len("|--  --|") - 1
 
@@ -124,7 +126,7 @@ def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -
         if event.fields and (verbose or not event.says):
             lines += wrap(event.fields, width, " " * len(start))
         rows.append((event.time or 0.0, lines))
-    faults = witness.closest_faults[: limits.faults]
+    faults = _first_and_last(witness.closest_faults[: limits.faults])
     for fault in faults:
         began = clock(fault.began).rjust(columns[0][1]) + GAP
         place = next((n for n, (time, _) in enumerate(rows) if time > fault.began), len(rows))
@@ -135,9 +137,18 @@ def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -
     legend += ["in the order of the cycle"] if is_cycle else []
     hidden = {"event": len(every) - len(events), "fault": len(witness.faults) - len(faults)}
     if more := [plural(count, f"more {noun}") for noun, count in hidden.items() if count]:
-        legend.append(f"--verbose shows {' and '.join(more)}")
+        is_too_many = len(witness.faults) > MAX_FAULT_ROWS
+        legend.append(f"{'left out:' if is_too_many else '--verbose shows'} {' and '.join(more)}")
     if legend and legend != ["not to scale"]:
         yield from wrap(f"({'; '.join(legend)})", width)
+
+
+def _first_and_last(faults: Sequence[FaultWindow]) -> Sequence[FaultWindow]:
+    """Of very many faults, keep those next to the witness's first and last operations."""
+    if len(faults) <= MAX_FAULT_ROWS:
+        return faults
+    in_time = sorted(faults, key=lambda fault: fault.began)
+    return [*in_time[: MAX_FAULT_ROWS // 2], *in_time[-MAX_FAULT_ROWS // 2 :]]
 
 
 def _cells(event: WitnessEvent, *, by_position: bool) -> list[str]:

@@ -8,12 +8,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from ..documents.evidence import Evidence, OrderEdge, ShownOperation, StoredViolation
+from ..documents.reading import Json, typed
+from ..documents.verdict import Context
 from ..text import as_json, clock, printable
-from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of
+from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of, with_short_numbers
 from .where import FaultWindow, faults_around, stall_in_words, where_and_when, with_mishaps
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     import networkx as nx
 
@@ -53,7 +59,7 @@ class WitnessEvent(NamedTuple):
     process: Any = None
     position: int | None = None
     complete: int | None = None
-    """The position at which it returned; None if its outcome is unknown."""
+    """The position at which it returned or failed; None if its outcome is unknown."""
     blamed: bool = False
     """No order of the other events explains it."""
     says: str = ""
@@ -65,6 +71,10 @@ class WitnessEvent(NamedTuple):
     client: str | None = None
     decimals: int = 3
     timed_out: bool = False
+    failed: bool = False
+    """It certainly did not take effect."""
+    is_suspect: bool = False
+    """The violation's own words name it as the cause, as they do half a transfer."""
 
     @property
     def clock(self) -> str:
@@ -160,66 +170,36 @@ class WitnessView(NamedTuple):
         return sorted(self.faults, key=lambda each: (nodes.isdisjoint(each.nodes), -each.began))
 
 
-def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None = None) -> WitnessView:
+def witness_of(violation: StoredViolation | Json, context: Context | Json | None = None) -> WitnessView:
     """Return the view of a violation; `context` is that of its verdict (`judging/context.py`)."""
-    evidence = violation.get("evidence") or {}
-    context = context or {}
-    summary = printable(str(violation.get("summary")))
-    story = [printable(str(each)) for each in evidence.get("explanation", ())]
-    edges, cycle = (
-        [
-            Edge(each["from"], each["to"], each["why"], printable(each["text"]))
-            for each in evidence.get(name, ())
-        ]
-        for name in ("edges", "circle")
-    )
+    violation = typed(StoredViolation, violation)
+    context = typed(Context, context or {})
+    evidence = violation.evidence
+    summary = printable(violation.summary)
+    story = [printable(str(sentence)) for sentence in evidence.explanation]
+    shown = _up_to_the_cut(evidence)
+    left_out = {op.position for op in evidence.operations} - {op.position for op in shown}
+    edges = [_edge(edge) for edge in evidence.edges if left_out.isdisjoint((edge.source, edge.target))]
+    cycle = [_edge(edge) for edge in evidence.circle]
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
-    placed = {each["position"]: each for each in context.get("operations", ())}
-    stall = "waiting" in evidence and "bound" in evidence
-    blamed = None if stall or any(edge.why in DEPENDENCIES for edge in cycle) else _blamed(evidence)
-    added = [each.get("value") for each in evidence.get("operations", ()) if each.get("f") in ADDS]
-    elements = evidence.get("elements", added)
-    operations = [
-        _operation(each, placed, mentioned, elements)
-        for each in sorted(evidence.get("operations", ()), key=lambda each: each["position"])
-    ]
-    operations = [each._replace(blamed=each.position == blamed) for each in operations]
-    cited = [
-        *_notes(evidence, context),
-        *(_operation(each, placed, mentioned) for each in evidence.get("cited_operations", ())),
-    ]
-    if "faults" not in context:
-        operations, cited = _with_telling_times(operations, cited, is_exact="in_nanoseconds" in context)
-    if all(each.time is not None for each in cited):
-        cited.sort(key=lambda each: each.time or 0.0)
+    is_blameless = evidence.is_of_stall or any(edge.why in DEPENDENCIES for edge in cycle)
+    blamed = None if is_blameless else _blamed(evidence)
+    operations, cited = _events(evidence, shown, context, mentioned)
+    operations = [event._replace(blamed=event.position == blamed) for event in operations]
     events = [*operations, *cited] or _crash(evidence)
-    faults = [FaultWindow.from_json(each) for each in context.get("faults", ())]
-    known = faults if "faults" in context else None
-    where, moment = (
-        stall_in_words(evidence["from"] / 1e9, evidence["to"] / 1e9, events, known)
-        if stall
-        else where_and_when(events, edges, known)
-    )
-    if "refused" in evidence:
-        moment = evidence["time"] / 1e9
-        where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [WitnessEvent("", time=moment)], known)
-    if where and moment is not None and "mishaps" in context:
-        where = with_mishaps(where, context["mishaps"], moment, {each.node for each in events})
-    is_open = violation.get("kind") == "LOST" and "notes" in evidence and moment is not None
+    faults = [FaultWindow.of(fault) for fault in context.faults or ()]
+    where, moment = _where(evidence, events, edges, context)
+    is_open = violation.kind == "LOST" and evidence.notes is not None and moment is not None
     later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     if later:
         where += f" The next fault was {later[0].text} at {clock(later[0].began)}."
-    where = " ".join(
-        filter(None, (where, *map(printable, [context.get("size", ""), *context.get("remarks", ())])))
-    )
-    plain = not operations and "notes" not in evidence
-    quoted = [
-        line for each in operations or cited for line in placed.get(each.position, {}).get("quoted", ())
-    ]
+    is_plain = not operations and evidence.notes is None
+    lines = {placed.position: placed.quoted for placed in context.operations if placed.quoted}
+    quoted = [line for event in operations or cited for line in lines.get(_position(event), ())]
     return WitnessView(
-        kind=printable(str(violation.get("kind"))),
+        kind=printable(violation.kind),
         summary=summary,
-        where=where,
+        where=" ".join(filter(None, (where, *map(printable, [context.size, *context.remarks])))),
         moment=moment,
         is_open=is_open,
         operations=operations,
@@ -228,12 +208,70 @@ def witness_of(violation: Mapping[str, Any], context: Mapping[str, Any] | None =
         edges=edges,
         cycle=cycle,
         story=story,
-        details=list(_details(evidence, mentioned)) if plain else [],
-        key=evidence.get("key"),
+        details=list(_details(violation.fields or {}, mentioned)) if is_plain else [],
+        key=evidence.key,
         quoted=list(dict.fromkeys(map(printable, quoted))),
-        by_position=any(each.line is None for each in events)
+        by_position=any(event.line is None for event in events)
         or bool(mentioned & {"position", "transaction"}),
     )
+
+
+def _position(event: WitnessEvent) -> int:
+    return -1 if event.position is None else event.position
+
+
+def _edge(edge: OrderEdge) -> Edge:
+    return Edge(edge.source, edge.target, edge.why, printable(edge.text))
+
+
+def _up_to_the_cut(evidence: Evidence) -> list[ShownOperation]:
+    """Return the operations in order. If a search got stuck at one, what began after that is no part."""
+    stuck = evidence.cut.stuck if evidence.cut and not evidence.circle else None
+    end = next((op.complete for op in evidence.operations if op.position == stuck), None)
+    shown = (op for op in evidence.operations if end is None or op.position < end)
+    return sorted(shown, key=lambda op: op.position)
+
+
+def _events(
+    evidence: Evidence, shown: Sequence[ShownOperation], context: Context, mentioned: Collection[str]
+) -> tuple[list[WitnessEvent], list[WitnessEvent]]:
+    """Return the operations that contradict each other, and the notes and operations that are cited."""
+    placed = {op.position: op for op in context.operations}
+    added = [op.value for op in evidence.operations if op.f in ADDS]
+    elements = added if evidence.elements is None else evidence.elements
+
+    def event_of(operation: ShownOperation, elements: Sequence[object] = ()) -> WitnessEvent:
+        event = _operation(operation, placed.get(operation.position, ShownOperation()), mentioned, elements)
+        return event._replace(is_suspect=bool(evidence.title and event.says))
+
+    operations = [event_of(operation, elements) for operation in shown]
+    beside = [event_of(operation) for operation in evidence.cited_operations]
+    if operations:
+        beside = [event._replace(label=with_short_numbers(event.label, mentioned)) for event in beside]
+    cited = [*_notes(evidence, context), *beside]
+    if context.faults is None:
+        operations, cited = _with_telling_times(operations, cited, is_exact=context.in_nanoseconds)
+    if all(event.time is not None for event in cited):
+        cited.sort(key=lambda event: event.time or 0.0)
+    return operations, cited
+
+
+def _where(
+    evidence: Evidence, events: Sequence[WitnessEvent], edges: Sequence[Edge], context: Context
+) -> tuple[str, float | None]:
+    """Return the sentence on the node, the time and the faults, and when the violation showed."""
+    faults = None if context.faults is None else [FaultWindow.of(fault) for fault in context.faults]
+    moment: float | None
+    if evidence.refused is not None and evidence.time is not None:
+        moment = evidence.time / 1e9
+        where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [WitnessEvent("", time=moment)], faults)
+    elif evidence.is_of_stall:
+        where, moment = stall_in_words(evidence.began / 1e9, evidence.ended / 1e9, events, faults)
+    else:
+        where, moment = where_and_when(events, edges, faults)
+    if where and moment is not None and context.mishaps is not None:
+        where = with_mishaps(where, context.mishaps, moment, {event.node for event in events})
+    return where, moment
 
 
 def _with_telling_times(
@@ -248,43 +286,38 @@ def _with_telling_times(
     return [[each._replace(decimals=decimals) for each in some] for some in (operations, cited)]
 
 
-def _blamed(evidence: Mapping[str, Any]) -> int | None:
+def _blamed(evidence: Evidence) -> int | None:
     """Return the operation that the checker names, or else the last one that observed something."""
-    for named in (evidence, evidence.get("cut") or {}):
-        if named.get("stuck") is not None:
-            return int(named["stuck"])
-    done = [each for each in evidence.get("operations", ()) if _completion(each) is not None]
-    observers = [each for each in done if each.get("f") in OBSERVERS]
-    last = max(observers or done, key=lambda each: int(each["complete"]), default=None)
-    return None if last is None else int(last["position"])
-
-
-def _completion(operation: Mapping[str, Any]) -> int | None:
-    return operation.get("complete") if operation.get("status") == "ok" else None
+    for named in (evidence, evidence.cut):
+        if named is not None and named.stuck is not None:
+            return named.stuck
+    done = [op for op in evidence.operations if op.status == "ok" and op.complete is not None]
+    observers = [op for op in done if op.f in OBSERVERS]
+    last = max(observers or done, key=lambda op: op.complete or 0, default=None)
+    return None if last is None else last.position
 
 
 def _operation(
-    evidence: Mapping[str, Any],
-    placed: Mapping[int, Mapping[str, Any]],
-    mentioned: Collection[str],
-    elements: Sequence[Any] = (),
+    cited: ShownOperation, placed: ShownOperation, mentioned: Collection[str], elements: Sequence[object]
 ) -> WitnessEvent:
-    context = placed.get(evidence["position"], {})
-    operation = {**context, **evidence}
-    if "returned" in operation:  # the proof treats it as optional, but it did complete
-        operation |= {"status": "ok", "result": operation["returned"]}
+    operation = cited.over(placed)
+    if operation.returned is not UNSET:
+        operation = replace(operation, status="ok", result=operation.returned)
+    failed = operation.status == "fail"
+    label = label_of(operation, mentioned, elements)
     return WitnessEvent(
-        label=label_of(operation, mentioned, elements),
-        node=printable(operation.get("node") or ""),
-        time=operation.get("time"),
-        end_time=operation.get("end_time"),
-        process=operation.get("process"),
-        position=operation["position"],
-        complete=_completion(operation),
-        timed_out=operation.get("status") == "info",
-        says=printable(operation.get("says") or ""),
-        line=context.get("line"),
-        client=printable(context["client"]) if "client" in context else None,
+        label=f"{label} (failed)" if failed and not operation.says else label,
+        node=printable(operation.node or ""),
+        time=operation.time,
+        end_time=operation.end_time,
+        process=operation.process,
+        position=operation.position,
+        complete=operation.complete if operation.status in ("ok", "fail") else None,
+        timed_out=operation.status == "info",
+        failed=failed,
+        says=printable(operation.says or ""),
+        line=placed.line,
+        client=None if placed.client is None else printable(placed.client),
         steps=[
             TransactionStep(f == "r", key, value, step_text((f, key, value), mentioned))
             for f, key, value in steps_of(operation)
@@ -292,29 +325,28 @@ def _operation(
     )
 
 
-def _notes(evidence: Mapping[str, Any], context: Mapping[str, Any]) -> Iterator[WitnessEvent]:
-    times = {(each["node"], each["line"]): each["time"] for each in context.get("notes", ())}
-    for note in evidence.get("notes", ()):
-        fields = (
-            f"{name} {as_json(value, MAX_DETAIL_CHARS)}" for name, value in note.get("fields", {}).items()
-        )
+def _notes(evidence: Evidence, context: Context) -> Iterator[WitnessEvent]:
+    times = {(note.node, note.line): note.time for note in context.notes}
+    for note in evidence.notes or ():
+        fields = (f"{name} {as_json(value, MAX_DETAIL_CHARS)}" for name, value in note.fields.items())
         yield WitnessEvent(
-            label=printable(str(note.get("kind"))),
-            node=printable(str(note.get("node"))),
-            time=times.get((note.get("node"), note.get("line"))),
-            says=printable(note.get("says") or ""),
+            label=printable(str(note.kind)),
+            node=printable(str(note.node)),
+            time=times.get((note.node, note.line)),
+            says=printable(note.says or ""),
             fields=printable(", ".join(fields)),
-            line=note.get("line"),
+            line=note.line,
         )
 
 
-def _crash(evidence: Mapping[str, Any]) -> list[WitnessEvent]:
+def _crash(evidence: Evidence) -> list[WitnessEvent]:
     """Return the end of a node's process as an event, if its time is known."""
-    known = isinstance(evidence.get("node"), str) and isinstance(evidence.get("time"), int)
-    return [WitnessEvent("", printable(evidence["node"]), evidence["time"] / 1e9)] if known else []
+    if evidence.node is None or evidence.time is None:
+        return []
+    return [WitnessEvent("", printable(evidence.node), evidence.time / 1e9)]
 
 
-def _details(evidence: Mapping[str, Any], mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
+def _details(evidence: Json, mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
     for name, value in evidence.items():
         text = value if isinstance(value, str) else as_json(value, MAX_DETAIL_CHARS)
         repeats_summary = name in ("node", "status", "time") and (

@@ -5,15 +5,16 @@ An active fault is not claimed to be the cause: `splitbrain shrink` finds the fa
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.values import listed
 
 from ..text import clock, plural, printable
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Sequence
 
+    from ..documents.verdict import StoredFault, StoredMishaps
     from .view import Edge, WitnessEvent
 
 NO_FAULT, NO_FAULT_YET = "with no fault injected", "before any fault"
@@ -36,12 +37,12 @@ class FaultWindow(NamedTuple):
     """The nodes that it stopped."""
 
     @classmethod
-    def from_json(cls, fault: Mapping[str, Any]) -> FaultWindow:
+    def of(cls, fault: StoredFault) -> FaultWindow:
         """Read an entry of a verdict's `context`."""
-        text = f"{fault['fault']} ({fault['effect']})" if fault["effect"] else fault["fault"]
-        name = printable(fault["fault"])
-        down = fault.get("down", ())
-        return cls(name, fault["nodes"], printable(text), fault["began"], fault["ended"], down)
+        text = f"{fault.fault} ({fault.effect})" if fault.effect else fault.fault
+        name = printable(fault.fault)
+        down = fault.down
+        return cls(name, fault.nodes, printable(text), fault.began, fault.ended, down)
 
     def is_on(self, begin: float, end: float) -> bool:
         """Whether it was on at some time between the two."""
@@ -133,11 +134,11 @@ def stall_in_words(
     return f"The stall began at {clock(begin)}, {_faults_then(begin, end, [], since, faults)}.", end
 
 
-def with_mishaps(where: str, mishaps: Mapping[str, Any], moment: float, nodes: Collection[str]) -> str:
+def with_mishaps(where: str, mishaps: StoredMishaps, moment: float, nodes: Collection[str]) -> str:
     """Add what the simulated network had done by then (`spec/mishaps.py`), and to which of these nodes."""
     until = moment * 1e9 + 1_000  # the moment is rounded
-    arrived = [each for each in mishaps["late"] if each["time"] <= until]
-    firsts = {"lost": mishaps["first_loss"], "duplicated": mishaps["first_copy"]}
+    arrived = [each for each in mishaps.late if each.time <= until]
+    firsts = {"lost": mishaps.first_loss, "duplicated": mishaps.first_copy}
     verbs = [verb for verb, first in firsts.items() if first is not None and first <= until]
     verbs += ["delayed"] * bool(arrived)
     if not verbs:
@@ -149,17 +150,13 @@ def with_mishaps(where: str, mishaps: Mapping[str, Any], moment: float, nodes: C
         else "No node had been stopped or cut off, but messages were"
     )
     sentence = f"{calm} {opening} {listed(verbs)}"
-    recent = [
-        each for each in arrived if each["node"] in nodes and each["time"] > until - RECENT_SECONDS * 1e9
-    ]
+    recent = [each for each in arrived if each.node in nodes and each.time > until - RECENT_SECONDS * 1e9]
     if not recent:
         return f"{sentence}."
-    last = max(recent, key=lambda each: (each["time"] >= until - 2_000, each["delay"]))
-    delay = last["delay"] / 1e9
-    what = f"{'a copy of ' if last['is_copy'] else ''}{last['source']}'s `{last['type']}`"
-    return printable(
-        f"{sentence}: at {clock(last['time'] / 1e9)}, {last['node']} got {what}, {delay:.2g} s late."
-    )
+    last = max(recent, key=lambda each: (each.time >= until - 2_000, each.delay))
+    delay = last.delay / 1e9
+    what = f"{'a copy of ' if last.is_copy else ''}{last.source}'s `{last.type}`"
+    return printable(f"{sentence}: at {clock(last.time / 1e9)}, {last.node} got {what}, {delay:.2g} s late.")
 
 
 def _end(event: WitnessEvent) -> float:
@@ -174,7 +171,7 @@ def _happened(event: WitnessEvent, heard: str = " at") -> str:
     name = f"`{event.label}`" if len(event.label) <= MAX_LABEL_CHARS else f"the operation at {event.place}"
     if event.steps:
         name = f"transaction {event.position}"
-    if event.complete is None:
+    if event.complete is None or event.failed:
         return f"A client sent {name}{event.node and ' to '}{event.node} {at}"
     return f"{event.node or 'The system'} answered {name}{heard} {clock(_end(event))}"
 

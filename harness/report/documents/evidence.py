@@ -1,0 +1,170 @@
+"""A stored violation, and those fields of its evidence that the reports draw."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import cached_property
+
+from msgspec import UNSET, ValidationError, convert, field
+from msgspec.structs import fields, replace
+
+from .reading import Document
+
+
+class ShownOperation(Document, frozen=True, kw_only=True):
+    """An operation, as a checker cites it or as a verdict's context places it. Times are seconds."""
+
+    position: int = 0
+    process: object = None
+    f: object = None
+    key: object = None
+    value: object = None
+    result: object = None
+    status: str | None = None
+    complete: int | None = None
+    applied: bool = True
+    returned: object = UNSET
+    """The result of an operation that did complete, although the proof treats it as optional."""
+    found: int | None = None
+    """The size of a set of which `result` has only some elements."""
+    says: str | None = None
+    node: str | None = None
+    time: float | None = None
+    end_time: float | None = None
+    line: int | None = None
+    client: str | None = None
+    quoted: tuple[str, ...] = ()
+
+    def over(self, placed: ShownOperation) -> ShownOperation:
+        """Return the operation with what only the context knows of it."""
+        blank = ShownOperation()
+        lacking = (name for name in self.__struct_fields__ if getattr(self, name) is getattr(blank, name))
+        return replace(self, **{name: getattr(placed, name) for name in lacking})
+
+
+class CitedNote(Document, frozen=True, kw_only=True):
+    """A note of a node, by its `line` in that node's notes. The context has its `time`, in seconds."""
+
+    node: str | None = None
+    line: int | None = None
+    kind: str | None = None
+    fields: dict[str, object] = {}
+    says: str | None = None
+    time: float | None = None
+
+
+class OrderEdge(Document, frozen=True, kw_only=True):
+    """The operation at position `source` must come before the one at `target`."""
+
+    source: int = field(name="from")
+    target: int = field(name="to")
+    why: str
+    text: str
+
+
+class Cut(Document, frozen=True, kw_only=True):
+    """Where a search got stuck, with the end of its furthest `order` and the possible states in `words`."""
+
+    stuck: int | None = None
+    order: tuple[int, ...] | None = None
+    order_in_all: int = 0
+    words: str = ""
+
+
+class OrderStep(Document, frozen=True, kw_only=True):
+    """A step between two configurations. It has no `target` if the model refuses it."""
+
+    source: int = field(name="from")
+    target: int | None = field(name="to")
+    operation: str
+
+
+class Orders(Document, frozen=True, kw_only=True):
+    """The graph of a witness's configurations."""
+
+    states: tuple[str, ...] = ()
+    steps: tuple[OrderStep, ...] = ()
+
+
+class Signature(Document, frozen=True, kw_only=True):
+    """What `judging/signatures.py` adds: the faults without which a violation does not show."""
+
+    needs: tuple[str, ...] | None = None
+
+
+class Evidence(Document, frozen=True, kw_only=True):
+    """What a checker hands over with a violation. Times are nanoseconds."""
+
+    key: object = None
+    explanation: tuple[object, ...] = ()
+    operations: tuple[ShownOperation, ...] = ()
+    cited_operations: tuple[ShownOperation, ...] = ()
+    notes: tuple[CitedNote, ...] | None = None
+    edges: tuple[OrderEdge, ...] = ()
+    circle: tuple[OrderEdge, ...] = ()
+    stuck: int | None = None
+    cut: Cut | None = None
+    furthest: Cut | None = None
+    orders: Orders = Orders()
+    overwritten_by: int | None = None
+    title: str = ""
+    """What went wrong, in the words of its workload."""
+    # Of a set.
+    elements: tuple[object, ...] | None = None
+    lost: tuple[object, ...] | None = None
+    # Of transactions.
+    anomaly: str | None = None
+    holds: object = UNSET
+    """The strongest level that holds; None if none does."""
+    times: int | None = None
+    # Of a crash or an outage.
+    node: str | None = None
+    time: int | None = None
+    cause: str = ""
+    errors: object = None
+    refused: tuple[str, ...] | None = None
+    """The functions that were not served; none are listed if that holds for all."""
+    # Of a stall.
+    waiting: object = UNSET
+    bound: object = UNSET
+    began: int = field(default=0, name="from")
+    ended: int = field(default=0, name="to")
+    signature: Signature = Signature()
+
+    @property
+    def is_of_stall(self) -> bool:
+        """Whether operations waited for longer than a bound."""
+        return self.waiting is not UNSET and self.bound is not UNSET
+
+
+_NAMES = {known.encode_name for known in fields(Evidence)}
+
+
+class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
+    """A violation. `fields` is its whole evidence, in which a user's property may put anything."""
+
+    kind: str = ""
+    summary: str = ""
+    title: str = ""
+    """Only the violations of a search have one."""
+    fields: dict[str, object] | None = field(default=None, name="evidence")
+
+    @cached_property
+    def evidence(self) -> Evidence:
+        """The fields that the reports know. One that has such a name but another shape is left out."""
+        known = {name: value for name, value in (self.fields or {}).items() if name in _NAMES}
+        with suppress(ValidationError):
+            return convert(known, Evidence)
+        return convert({name: value for name, value in known.items() if _fits(name, value)}, Evidence)
+
+    def to_json(self) -> dict[str, object]:
+        """Return it as `verdict.json` has it, which is how findings take it."""
+        return {"kind": self.kind, "summary": self.summary, "evidence": self.fields or {}}
+
+
+def _fits(name: str, value: object) -> bool:
+    try:
+        convert({name: value}, Evidence)
+    except ValidationError:
+        return False
+    return True

@@ -1,0 +1,211 @@
+"""The verdict on a run or a file, as `verdict.json` has it. `harness/verdict.py` makes it."""
+
+from __future__ import annotations
+
+from splitbrain.checkers.result import Offer, Valid
+
+from ...verdict import remarks_of
+from .evidence import CitedNote, ShownOperation, StoredViolation
+from .reading import Document
+
+
+class Bound(Document, frozen=True, kw_only=True):
+    """A bound of `--require`, and what was measured."""
+
+    requirement: str = ""
+    held: bool = True
+    observed: float | None = None
+
+
+class Conclusion(Document, frozen=True, kw_only=True):
+    """What the verdicts of all commands begin with."""
+
+    valid: Valid = "unknown"
+    reason: str = ""
+    requirements: tuple[Bound, ...] = ()
+    offers: tuple[Offer, ...] = ()
+
+
+class StoredCheck(Document, frozen=True, kw_only=True):
+    """The outcome of one checker, and where its certificate is."""
+
+    checker: str = ""
+    valid: Valid = "unknown"
+    method: str | None = None
+    reason: str = ""
+    seconds: float = 0.0
+    certificate: str | None = None
+    cause: str = ""
+
+
+class StoredGate(Document, frozen=True, kw_only=True):
+    """A sanity check. What it has `observed` differs from check to check."""
+
+    gate: str
+    held: bool
+    observed: object = None
+
+
+class StoredFault(Document, frozen=True, kw_only=True):
+    """A fault of a run, in seconds. It never `ended` if that is None."""
+
+    id: str | None = None
+    fault: str = ""
+    nodes: tuple[str, ...] = ()
+    down: tuple[str, ...] = ()
+    effect: str = ""
+    cut: tuple[tuple[str, str], ...] = ()
+    began: float
+    ended: float | None = None
+    took_effect: bool = True
+
+
+class LateMessage(Document, frozen=True, kw_only=True):
+    """A simulated message that arrived long after it was sent. Times are nanoseconds."""
+
+    time: int
+    node: str
+    source: str
+    type: str
+    delay: int
+    is_copy: bool
+
+
+class StoredMishaps(Document, frozen=True, kw_only=True):
+    """What the simulated network did without a planned fault (`spec/mishaps.py`)."""
+
+    first_loss: int | None = None
+    first_copy: int | None = None
+    late: tuple[LateMessage, ...] = ()
+
+
+class Strike(Document, frozen=True, kw_only=True):
+    """The last kill or power cut before the violation, and sentences on what the disks had lost."""
+
+    id: str | None = None
+    lost: tuple[str, ...] = ()
+
+
+class Context(Document, frozen=True, kw_only=True):
+    """Where and when the evidence was observed (`judging/context.py`, `report/jepsen_context.py`)."""
+
+    faults: tuple[StoredFault, ...] | None = None
+    """None if they are not known."""
+    operations: tuple[ShownOperation, ...] = ()
+    notes: tuple[CitedNote, ...] = ()
+    mishaps: StoredMishaps | None = None
+    strike: Strike = Strike()
+    trial: dict[str, object] | None = None
+    size: str = ""
+    remarks: tuple[str, ...] = ()
+    in_nanoseconds: bool = False
+    logs: tuple[tuple[str, str], ...] | None = None
+    wall_clock: float | None = None
+
+
+class BugTally(Document, frozen=True, kw_only=True):
+    """How many simulated bugs of one kind a history would have caught."""
+
+    tried: int = 0
+    caught: int = 0
+
+
+class Sensitivity(Document, frozen=True, kw_only=True):
+    """How many simulated bugs a valid history would have caught."""
+
+    bugs: int = 0
+    caught: int = 0
+    undecided: int = 0
+    no_effect: int = 0
+    share: float | None = None
+    by_kind: dict[str, BugTally] = {}
+    missed: tuple[str, ...] = ()
+
+
+class Exposure(Document, frozen=True, kw_only=True):
+    """How many operations and writes met a fault."""
+
+    met_a_fault: int
+    writes: int
+    writes_before_faults_ended: int
+
+
+class NotTested(Document, frozen=True, kw_only=True):
+    """What a run or a search has left out. `roles` are those that each fault spared."""
+
+    workloads: tuple[str, ...] = ()
+    faults: tuple[str, ...] = ()
+    roles: dict[str, tuple[str, ...]] = {}
+    values: tuple[str, ...] = ()
+
+
+class Recovery(Document, frozen=True, kw_only=True):
+    """The longest outage during a fault, and the seconds from its begin and its end to the next success."""
+
+    outage: float | None = None
+    begin: float | None = None
+    end: float | None = None
+
+
+class Measured(Document, frozen=True, kw_only=True):
+    """The measurements that are no single figures."""
+
+    recoveries: tuple[Recovery, ...] = ()
+
+
+class RunCoverage(Document, frozen=True, kw_only=True):
+    """What a run has tested."""
+
+    exposure: Exposure | None = None
+    not_tested: NotTested = NotTested()
+
+
+class StoredVerdict(Conclusion, frozen=True, kw_only=True):
+    """The verdict on a `file` or a `run`. The first of its violations leads in every report."""
+
+    file: str | None = None
+    run: str | None = None
+    trace: object = None
+    model: str | None = ""
+    operations: int = 0
+    seconds: float = 0.0
+    method: str | None = None
+    checks: tuple[StoredCheck, ...] = ()
+    violations: tuple[StoredViolation, ...] = ()
+    gates: tuple[StoredGate, ...] = ()
+    measurements: dict[str, object] = {}
+    sensitivity: Sensitivity | None = None
+    coverage: RunCoverage = RunCoverage()
+    remarks: tuple[str, ...] = ()
+    asides: tuple[int, ...] = ()
+    caveats: tuple[int, ...] | None = None
+    alarms: tuple[int, ...] = ()
+    replay: str | None = None
+    context: Context = Context()
+
+    @property
+    def title(self) -> str:
+        """The titles of its findings, as a heading. It is empty without a violation."""
+        from ...findings.fingerprint import title_of_run
+
+        return title_of_run([violation.to_json() for violation in self.violations])
+
+    def remarks_by_kind(self) -> list[str]:
+        """Return the remarks, each as an instance of its kind."""
+        stored = {name: getattr(self, name) for name in ("file", "remarks", "asides", "caveats", "alarms")}
+        return remarks_of({name: value for name, value in stored.items() if value is not None})
+
+
+class ListedOperation(ShownOperation, frozen=True, kw_only=True):
+    """An operation of the key, with the error that it ended with."""
+
+    error: object = None
+
+
+class KeyHistory(Document, frozen=True, kw_only=True):
+    """Some `operations` of a key, `of` so many in all, and the faults meanwhile."""
+
+    key: object
+    of: int
+    operations: tuple[ListedOperation, ...]
+    faults: tuple[StoredFault, ...]

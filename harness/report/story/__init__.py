@@ -1,0 +1,7 @@
+"""The story of a failure: what led to its leading violation, on one clock.
+
+build.py    chooses the span of time, and merges the rows; the one builder for runs and Jepsen's folders
+rows.py     the story and its rows, as text
+notes.py    the leaders, and the notes of the nodes that bear on the witness
+outage.py   each node's last success and first failure
+"""

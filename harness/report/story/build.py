@@ -1,0 +1,270 @@
+"""Builds the story of a failure: its faults, leaders, notes, witness and rare log lines, on one clock.
+
+It begins shortly before the witness, or with the last fault around it, and ends when the violation shows. An
+outage goes on, so its story ends a little later. Log lines get the rows that the rest leaves
+(`node_logs.most_telling`). The closest to the failure are those that name its key and one of its values, and
+then those that the blamed node wrote during the wrong answer.
+"""
+
+from __future__ import annotations
+
+import re
+from math import inf
+from operator import attrgetter
+from os import SEEK_END
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.checkers.protocols.notes import load_notes
+from splitbrain.systems.contract import SECOND
+
+from ...errors import UsageError
+from ...findings.titles import title_of
+from ...support.log_lines import MAX_LINE_CHARACTERS, MAX_UNPACKED_BYTES, open_log
+from ...support.node_logs import (
+    BYTES_BEFORE,
+    LAG_SECONDS,
+    LogLine,
+    NodeLog,
+    logs_of_run,
+    most_telling,
+    own_logs_of_run,
+    without_routine,
+)
+from ..documents.evidence import Evidence, StoredViolation
+from ..documents.reading import Json, typed
+from ..documents.verdict import Context, StoredVerdict
+from ..logs import last_lines
+from ..text import plural, printable, shorten
+from ..witness.view import WitnessEvent, WitnessView, witness_of
+from ..witness.where import FaultWindow, faults_around
+from .rows import FailureStory, Row
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from splitbrain.systems.system import Leader
+
+    from ...spec.record import RunRecord
+    from .notes import Notes
+
+ROWS, MIN_LOG_ROWS = 30, 14
+MAX_EVENTS, MAX_FAULTS, MAX_LEADER_ROWS, MAX_UNTIMED_LINES = 5, 3, 6, 3
+LEAD_SECONDS, LEAD_SECONDS_WITHOUT_OPERATIONS = 0.5, 3.0
+OUTAGE_SECONDS = 3.0
+"""How much of an outage is told. A server may say only after a while why it doesn't serve."""
+NAMES_A_VALUE = 2
+"""The closeness of a line with the key and a value of the witness."""
+_TOKEN = re.compile(r"\w+")
+_TIME = attrgetter("time")
+
+
+class Recorded(NamedTuple):
+    """What only a run has recorded. `told_kinds` are the kinds of note that say who leads."""
+
+    notes: Notes
+    told_kinds: Sequence[str]
+    history: Path
+    ended: float
+
+
+def story_of(verdict: StoredVerdict | Json, violation: StoredViolation | None = None) -> FailureStory | None:
+    """Return the story of a violation, by default the leading one. A bare history has only its witness."""
+    verdict = typed(StoredVerdict, verdict)
+    if not verdict.violations:
+        return None
+    violation = violation or verdict.violations[0]
+    context = verdict.context
+    if verdict.run:
+        return _story_of_run(Path(verdict.run), violation, context)
+    if context.logs is None and not context.faults:
+        return None
+    logs = [NodeLog(node, Path(path), context.wall_clock) for node, path in context.logs or ()]
+    return tell(violation, context, logs)
+
+
+def _story_of_run(run: Path, violation: StoredViolation, context: Context) -> FailureStory | None:
+    from ...spec.record import read_record
+    from ...store.directory import RunDirectory
+    from .notes import leader_rows
+
+    directory = RunDirectory(run)
+    try:
+        record = read_record(directory, as_it_was=True)
+    except UsageError:  # such as a witness of `splitbrain sql`, which has no nodes
+        return None
+    if (outcome := record.outcome) is None:
+        return None
+    notes = load_notes(run, outcome.clock, outcome.origins)
+    leaders = _leaders_of(record)
+    # The logs of a simulated run are not on any clock.
+    logs = [*logs_of_run(run, outcome), *own_logs_of_run(run, outcome)] if outcome.clock else []
+    kinds = [leader.kind for leader in leaders.values()]
+    recorded = Recorded(notes, kinds, directory.history, outcome.ended / SECOND)
+    return tell(violation, context, logs, leader_rows(notes, leaders), recorded)
+
+
+def _leaders_of(record: RunRecord) -> Mapping[str, Leader]:
+    """Return how the nodes of a run say that they lead. All adapters of servers do it in the same way."""
+    from ...servers.adapter import LEADERS
+    from ...spec.resolve import resolve
+
+    try:
+        return LEADERS if record.outcome and record.outcome.programs else resolve(record.spec).system.leaders
+    except UsageError:  # its code is not allowed here, or lacks a library
+        return LEADERS
+
+
+def tell(
+    violation: StoredViolation | Json,
+    context: Context | Json,
+    logs: Sequence[NodeLog],
+    leaders: Sequence[Row] = (),
+    recorded: Recorded | None = None,
+) -> FailureStory | None:
+    """Merge a violation with the logs, the changes of leader and the notes. None: its time is not known."""
+    violation = typed(StoredViolation, violation)
+    context = typed(Context, context)
+    evidence = violation.evidence
+    witness = witness_of(violation, context)
+    title = printable(title_of(violation.to_json()))
+    moment = witness.moment
+    if moment is None and recorded is not None:
+        moment = recorded.ended if evidence.time is None else evidence.time / SECOND
+    if moment is None:
+        return None
+    outage = _outage(evidence, moment, recorded)
+    rows = [*outage, *_evidence(witness, moment)] or [Row(moment, "", title, "witness")]
+    first = min(rows).time - (
+        LEAD_SECONDS if witness.operations or outage else LEAD_SECONDS_WITHOUT_OPERATIONS
+    )
+    last = moment + (OUTAGE_SECONDS if outage else LAG_SECONDS)
+    around = _faults_around(witness, context, min(rows).time, moment)
+    faults = sorted(around, key=lambda fault: _distance(fault, rows))[:MAX_FAULTS]
+    first = min(first, max((fault.began for fault in faults), default=inf))
+    rows += _fault_rows(faults, last)
+    # A deposed leader learns of that a moment after its wrong answer.
+    rows += _leaders_between(leaders, first, last + LEAD_SECONDS)
+    if recorded is not None:
+        from .notes import note_rows
+
+        rows += note_rows(recorded.notes, recorded.told_kinds, witness, evidence, (first, last))
+    by_log = {log: log.lines_around(moment) for log in logs}
+    logged = sorted((line for lines in by_log.values() for line in lines), key=_TIME)
+    closeness = _closeness(evidence, witness)
+    during = _logged_between(logged, first, last, closeness)
+    calm_until = min((fault.began for fault in faults), default=moment)
+    news = without_routine(during, logged, calm_until, len(context.faults or ()), closeness)
+    chosen = most_telling(news, logged, max(MIN_LOG_ROWS, ROWS - len(rows)), closeness, [*map(_TIME, rows)])
+    remarks = list(_gaps(by_log, witness))
+    if len(chosen) < len(during):
+        remarks.insert(0, f"This shows {len(chosen)} of the {plural(len(during), 'log line')} of that time.")
+    if unshown := len(around) - len(faults):
+        remarks.append(f"It leaves out {plural(unshown, 'other fault')} of that time.")
+    if unshown := sum(first <= row.time <= last and row not in rows for row in leaders):
+        remarks.append(f"It leaves out {plural(unshown, 'change')} of who says that it leads.")
+    return FailureStory(title, sorted([*rows, *(Row(*line) for line in chosen)], key=_TIME), logged, remarks)
+
+
+def _outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> list[Row]:
+    if recorded is None:
+        return []
+    from .outage import is_outage, outage_rows
+
+    return outage_rows(recorded.history, evidence, moment) if is_outage(evidence) else []
+
+
+def _faults_around(witness: WitnessView, context: Context, began: float, moment: float) -> list[FaultWindow]:
+    """Return the faults of a witness and of the story's span. An outage's last success is long before it."""
+    every = [FaultWindow.of(fault) for fault in context.faults or ()]
+    of_span = faults_around([WitnessEvent("", time=min(began, moment), end_time=moment)], every)
+    return list(dict.fromkeys([*witness.closest_faults, *of_span]))
+
+
+def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:
+    for fault in faults:
+        yield Row(fault.began, "", f"{fault.text} begins", "fault")
+        if fault.ended is not None and fault.ended <= last:
+            yield Row(fault.ended, "", f"{fault.text} ends", "fault")
+
+
+def _logged_between(
+    logged: Sequence[LogLine], first: float, last: float, closeness: Callable[[LogLine], int]
+) -> list[LogLine]:
+    """Return the lines of a span. A node that was only behind applies the write a moment later."""
+    late = [line for line in logged if 0 < line.time - last < LEAD_SECONDS]
+    during = [line for line in logged if first <= line.time <= last]
+    return [*during, *(line for line in late if closeness(line) == NAMES_A_VALUE)]
+
+
+def _distance(fault: FaultWindow, evidence: Sequence[Row]) -> float:
+    """Return the seconds from a fault to the nearest evidence. A write may be lost long before it is read."""
+    ended = inf if fault.ended is None else fault.ended
+    return min(max(0.0, fault.began - row.time, row.time - ended) for row in evidence)
+
+
+def _leaders_between(leaders: Sequence[Row], first: float, last: float) -> list[Row]:
+    """Return who led at the beginning, and the changes since. Of too many, the middle is left out."""
+    at_first = {row.node: row for row in leaders if row.time < first}
+    rows = sorted(row for row in at_first.values() if row.leads)
+    rows += [row for row in leaders if first <= row.time <= last]
+    half = MAX_LEADER_ROWS // 2
+    return rows[:half] + rows[half:][-half:]
+
+
+def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
+    began = min((event.time or 0.0 for event in witness.operations), default=-inf)
+    # A write that timed out long ago would draw the story away from the failure.
+    cited = [event for event in witness.cited if not event.timed_out or (event.end_time or 0.0) >= began]
+    events = sorted(
+        [*reversed(witness.operations), *cited], key=lambda event: not (event.blamed or event.is_suspect)
+    )
+    for event in [event for event in events if event.time is not None and event.time <= moment][:MAX_EVENTS]:
+        assert event.time is not None
+        if event.position is None:  # a note of a node, and no operation
+            yield Row(event.time, event.node, f"{event.label} {event.fields}", "witness")
+            continue
+        key = "" if witness.key is None or event in witness.cited else f" on key {witness.key}"
+        if event.end_time is None or (event.end_time > moment and not event.blamed):
+            yield Row(
+                event.time, event.node, f"{event.by} sends {event.label}{key} (no answer yet)", "witness"
+            )
+            continue
+        yield Row(event.time, event.node, f"{event.by} sends {event.label.split()[0]}{key}", "witness")
+        remark = "no order explains this" if event.blamed else event.says
+        answered = " gets ok" if event.complete is not None and not event.failed else ""
+        outcome = f"{event.by}{answered}: {event.label}" + f" ({remark})" * bool(remark)
+        yield Row(event.end_time, event.node, outcome, "witness")
+
+
+def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], int]:
+    """Return how closely a line belongs to a violation. A key that is a number would match by chance."""
+    blamed = witness.blamed
+    key = str(witness.key)
+    values = [value for op in evidence.operations for value in (op.value, op.result) if value is not None]
+    wanted = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())
+    whole_key = re.compile(rf"(?<!\w){re.escape(key)}(?!\w)")
+
+    def closeness(line: LogLine) -> int:
+        named = whole_key.search(line.text) if key in line.text else None
+        if named and not wanted.isdisjoint(_TOKEN.findall(line.text, named.end())):
+            return NAMES_A_VALUE
+        return blamed is not None and line.node == blamed.node and line.time >= (blamed.time or 0.0)
+
+    return closeness
+
+
+def _gaps(by_log: Mapping[NodeLog, Sequence[LogLine]], witness: WitnessView) -> Iterator[str]:
+    """Say which logs were read only in part, and quote the end of those that have no times."""
+    for log, lines in by_log.items():
+        name = printable(f"{log.path.parent.name}/{log.path.name}")
+        with open_log(log.path) as file:
+            size = file.seek(0, SEEK_END)
+        if log.path.suffix == ".gz" and size >= MAX_UNPACKED_BYTES:
+            yield f"Only the first {MAX_UNPACKED_BYTES >> 20} MiB of {name} were read. Unpack it to see more."
+        elif lines and size > BYTES_BEFORE:
+            yield f"{name} is long, and was read only around the failure."
+        elif not lines and (ending := last_lines(log.path)[-MAX_UNTIMED_LINES:]):
+            is_quoted = witness.blamed is None or witness.blamed.node in (log.node, "")
+            yield f"The lines of {name} can't be placed in time." + " It ends with:" * is_quoted
+            yield from (f"  {shorten(line, MAX_LINE_CHARACTERS)}" for line in ending if is_quoted)

@@ -1,0 +1,184 @@
+"""The rows that come from the nodes' notes: who leads, and the notes that bear on a witness.
+
+A run can have a hundred notes for each operation, of kinds that only its system knows. So they are chosen by
+what they share with the witness, in this order:
+
+1. those with the witness's key, or with the *name* of a note that it cites. A name is a text that only a few
+   notes have in a field, such as the ID of a transaction;
+2. those with the name that belongs to the operation at fault (`_name_during`);
+3. the last ones that a node wrote while it served the wrong answer;
+4. those of a kind that is rare in the run, such as a restart or a vote.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from typing import TYPE_CHECKING, TypeAlias
+
+from splitbrain.systems import log_length
+from splitbrain.systems.contract import SECOND
+
+from ...support.node_logs import MIN_ROUTINE, ROUTINE_PER_SECOND
+from ..narrative.faults_and_notes import STARTED
+from ..text import as_json, shorten
+from .rows import Row
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import Leader
+
+    from ..documents.evidence import Evidence
+    from ..witness.view import WitnessEvent, WitnessView
+
+Notes: TypeAlias = "Mapping[str, Sequence[NodeNote]]"
+Name: TypeAlias = tuple[str, str]
+"""A field of a note, and its text."""
+
+MAX_ROWS, MAX_OF_KIND, MAX_RELATED_OF_KIND = 14, 3, 6
+MAX_NOTES_OF_NAME, MAX_NOTES_OF_NODE = 20, 100_000
+MAX_NOTE_CHARACTERS = 110
+UNTOLD_FIELDS = ("pid", "digest", "digests", "previous")
+FOLLOWS = "no longer says that it leads"
+
+
+def leader_rows(notes: Notes, leaders: Mapping[str, Leader]) -> list[Row]:
+    """Return each change in whether a node claims a leading role. A restart ends its claim."""
+    kinds = {STARTED, *(leader.kind for leader in leaders.values())}
+    rows = []
+    for node, of_node in notes.items():
+        last = FOLLOWS
+        for note in (note for note in of_node if note.kind in kinds):
+            claims = (_claim(role, leader, note) for role, leader in leaders.items())
+            text = next(filter(None, claims), FOLLOWS)
+            if text != last:
+                rows.append(Row(note.time / SECOND, node, text, "leader", leads=text != FOLLOWS))
+            last = text
+    return sorted(rows)
+
+
+def _claim(role: str, leader: Leader, note: NodeNote) -> str:
+    if not leader.matches(note.kind, note.fields):
+        return ""
+    rank = note.fields.get(leader.rank_by or "")
+    claim = "says that it leads" if role == "leader" else f"says that it is the {role}"
+    return claim if rank is None else f"{claim} in {leader.rank_by} {as_json(rank)}"
+
+
+def note_rows(
+    notes: Notes,
+    told_kinds: Collection[str],
+    witness: WitnessView,
+    evidence: Evidence,
+    span: tuple[float, float],
+) -> list[Row]:
+    """Return the notes of a `span` of seconds that bear on a witness. `told_kinds` have other rows."""
+    first, last = (second * SECOND for second in span)
+    cited = {(note.node, note.line) for note in evidence.notes or ()}
+    counts = Counter(note.kind for of_node in notes.values() for note in of_node)
+    every = sorted(_until(notes, last, {*told_kinds, log_length.NOTE}), key=lambda note: -note.time)
+    named = _by_name(every)
+    names = {name for note in every if (note.node, note.line) in cited for name in _names(note, notes)}
+    names.update(filter(None, (_name_during(event, named, notes) for event in _at_fault(witness))))
+    keys = [witness.key, *(note.fields.get("key") for note in evidence.notes or ())]
+    related = [
+        note
+        for note in every
+        if any(name in names and name in named for name in _names(note, notes))
+        or (note.fields.get("key") is not None and note.fields.get("key") in keys and note.time >= first)
+    ]
+    during = [note for note in every if note.time >= first and not (note.again or _is_first_start(note))]
+    routine = max(MIN_ROUTINE, ROUTINE_PER_SECOND * last / SECOND)
+    rare = [note for note in during if counts[note.kind] <= routine or note.kind == STARTED]
+    nodes = {event.node for event in (*witness.operations, *witness.cited)}
+    chosen = [
+        *_few_of_each_kind(related, MAX_RELATED_OF_KIND),
+        *_few_of_each_kind(_while_served(witness.blamed, during), 1)[:MAX_OF_KIND],
+        *_few_of_each_kind(sorted(rare, key=lambda note: note.node not in nodes), MAX_OF_KIND),
+    ]
+    distinct = {(note.node, note.line): note for note in chosen if (note.node, note.line) not in cited}
+    in_order = sorted(list(distinct.values())[:MAX_ROWS], key=lambda note: (note.time, note.node, note.line))
+    return [Row(note.time / SECOND, note.node, _text(note), "note") for note in in_order]
+
+
+def _until(notes: Notes, last: float, left_out: Collection[str]) -> Iterator[NodeNote]:
+    for of_node in notes.values():
+        wanted = (note for note in of_node if note.time <= last and note.kind not in left_out)
+        yield from deque(wanted, maxlen=MAX_NOTES_OF_NODE)
+
+
+def _is_first_start(note: NodeNote) -> bool:
+    return note.kind == STARTED and note.line == 0
+
+
+def _names(note: NodeNote, nodes: Collection[str]) -> Iterator[Name]:
+    for field, value in note.fields.items():
+        if isinstance(value, str) and value not in nodes and field not in UNTOLD_FIELDS:
+            yield field, value
+
+
+def _by_name(notes: Iterable[NodeNote]) -> dict[Name, list[NodeNote]]:
+    """Group the notes by the texts that only a few of them have."""
+    groups = defaultdict(list)
+    for note in notes:
+        for name in _names(note, ()):
+            groups[name].append(note)
+    return {name: group for name, group in groups.items() if len(group) <= MAX_NOTES_OF_NAME}
+
+
+def _at_fault(witness: WitnessView) -> list[WitnessEvent]:
+    """Return the operation that the violation's words blame, or else the last that a fault struck."""
+    suspects = [event for event in (*witness.operations, *witness.cited) if event.is_suspect]
+    struck = [
+        event
+        for event in witness.operations
+        if any((event.time or 0.0) <= fault.began <= (event.end_time or 0.0) for fault in witness.faults)
+    ]
+    return suspects or struck[-1:]
+
+
+def _name_during(
+    operation: WitnessEvent, named: Mapping[Name, Sequence[NodeNote]], nodes: Collection[str]
+) -> Name | None:
+    """Return the name of what several nodes did for an operation. Notes don't say whose request they serve.
+
+    It was first noted while the operation ran. Of several, that with the rarest kinds of notes is taken,
+    such as a transaction with a vote and no decision, and of those the last that the answering node noted.
+    """
+    began = (operation.time or 0.0) * SECOND
+    ended = (operation.end_time or operation.time or 0.0) * SECOND
+    shapes = {name: tuple(sorted(note.kind for note in group)) for name, group in named.items()}
+    frequency = Counter(shapes.values())
+    ranks = {}
+    for name, group in named.items():
+        is_shared = len({note.node for note in group}) > 1 and name[1] not in nodes
+        on_node = [note.time for note in group if note.node == operation.node and note.time <= ended]
+        is_served_there = bool(on_node) or operation.complete is None
+        if is_shared and is_served_there and began <= min(note.time for note in group) <= ended:
+            ranks[name] = (frequency[shapes[name]], -max(on_node, default=0))
+    return min(ranks, key=ranks.__getitem__, default=None)
+
+
+def _while_served(answer: WitnessEvent | None, notes: Iterable[NodeNote]) -> list[NodeNote]:
+    if answer is None or answer.time is None or answer.end_time is None:
+        return []
+    began = answer.time * SECOND
+    ended = answer.end_time * SECOND
+    return [note for note in notes if note.node == answer.node and began <= note.time <= ended]
+
+
+def _few_of_each_kind(notes: Iterable[NodeNote], most: int) -> list[NodeNote]:
+    """Keep the first notes of each kind, and put one of every kind before the second of any."""
+    by_kind = defaultdict(list)
+    for note in notes:
+        by_kind[note.kind].append(note)
+    return [of_kind[turn] for turn in range(most) for of_kind in by_kind.values() if turn < len(of_kind)]
+
+
+def _text(note: NodeNote) -> str:
+    fields = ", ".join(
+        f"{name} {as_json(value)}" for name, value in note.fields.items() if name not in UNTOLD_FIELDS
+    )
+    kind = f"{note.kind} again" if note.again else note.kind
+    return shorten(f"{kind}: {fields}" if fields else kind, MAX_NOTE_CHARACTERS)

@@ -1,0 +1,70 @@
+"""A story and its rows."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from operator import attrgetter
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from splitbrain.checkers.values import listed
+
+from ...support.log_lines import MAX_LINE_CHARACTERS
+from ...support.node_logs import LogLine
+from ..text import clock, printable, shorten
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+LINES_AROUND_A_ROW = 25
+MARKS = {"fault": "**", "leader": "==", "note": "--", "witness": ">>", "log": "  "}
+MEANINGS = {"fault": "faults", "leader": "leaders", "note": "the nodes' notes", "witness": "the evidence"}
+
+
+class Row(NamedTuple):
+    """Something that happened at a second of the run."""
+
+    time: float
+    node: str
+    text: str
+    source: Literal["fault", "leader", "note", "witness", "log"] = "log"
+    leads: bool = False
+
+
+class FailureStory(NamedTuple):
+    """The `rows` of a story, all `logged` lines that were read for it, and `remarks` on what it lacks."""
+
+    title: str
+    rows: Sequence[Row]
+    logged: Sequence[LogLine]
+    remarks: Sequence[str]
+
+    @property
+    def legend(self) -> str:
+        """The marks that its rows have, each with its meaning."""
+        sources = {row.source for row in self.rows}
+        return listed([f"{MARKS[source]} {words}" for source, words in MEANINGS.items() if source in sources])
+
+    @property
+    def heading(self) -> str:
+        """What the rows are."""
+        return f"The story of this failure ({self.title}), with {self.legend}:"
+
+    def line(self, row: Row) -> str:
+        """Return a row as text that is safe to print."""
+        node = row.node.ljust(max(len(other.node) for other in self.rows))
+        text = row.text if row.source == "fault" else shorten(row.text.expandtabs(), MAX_LINE_CHARACTERS)
+        return printable(f"{clock(row.time):>10}  {node} {MARKS[row.source]} {text}")
+
+    def lines(self) -> list[str]:
+        """Return the rows and the remarks as text."""
+        return [*map(self.line, self.rows), *self.remarks]
+
+    def logs_at(self, row: Row) -> tuple[list[str], list[str]]:
+        """Return the lines of all logs just before a row, and just after it."""
+        end = start = bisect_left(self.logged, row.time, key=attrgetter("time"))
+        if row.source == "log":
+            end = self.logged.index(LogLine(row.time, row.node, row.text), start)
+            start = end + 1
+        before = self.logged[max(0, end - LINES_AROUND_A_ROW) : end]
+        after = self.logged[start : start + LINES_AROUND_A_ROW]
+        return [self.line(Row(*line)) for line in before], [self.line(Row(*line)) for line in after]
