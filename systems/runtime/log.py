@@ -28,7 +28,8 @@ leaves either the old or the new state:
 Both functions leave length 0, so they are idempotent.
 
 `replace` swaps the whole log by renaming a synced file over it. It also syncs the directory, because
-otherwise the rename could be lost.
+otherwise the rename could be lost. Its records were synced as a whole, so none of them can be torn, not even
+the last. A first line `# replaced N`, checksummed like a record, tells recovery how many those are.
 """
 
 from __future__ import annotations
@@ -58,6 +59,7 @@ LOG = "log"
 HEADER_BYTES = 16
 CHECKSUM_BYTES = 9
 """Bytes in a record's checksum and the space after it."""
+REPLACED = b"# replaced "
 _INITIAL_PENDING_BYTES = 1 << 20
 _TAIL = 8
 
@@ -86,7 +88,7 @@ class Log:
         """Recover the log in `directory` into `recovered`, or create an empty log.
 
         Raises:
-            DiskError: a record before the last is corrupt, or the disk failed.
+            DiskError: a record that was synced is corrupt, or the disk failed.
         """
         self._directory = directory
         self._path = directory / LOG
@@ -141,7 +143,7 @@ class Log:
         """
         if self.waiting:
             self.sync()
-        data = b"".join(map(record_line, records))
+        data = b"".join(map(record_line, (f"{REPLACED.decode()}{len(records)}", *records)))
         temporary = self._path.with_suffix(".new")
         flags = os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
         try:
@@ -184,25 +186,40 @@ def recover(path: Path) -> Recovered:
     """Read the records of a log file, up to a torn tail.
 
     Raises:
-        DiskError: a record before the last is bad.
+        DiskError: a record that can't have been torn is bad or missing.
         OSError: the file can't be read.
     """
     records: list[Json] = []
+    replaced = 0
     size = 0
+    torn = None
     with path.open("rb") as file:
         for line in file:
             text = line[CHECKSUM_BYTES:].removesuffix(b"\n")
-            if not line.endswith(b"\n") or line[:CHECKSUM_BYTES] != b"%08x " % zlib.crc32(text):
+            is_intact = line.endswith(b"\n") and line[:CHECKSUM_BYTES] == b"%08x " % zlib.crc32(text)
+            is_heading = size == 0 and text.startswith(REPLACED)
+            if not is_intact:
                 if file.read(1):
-                    raise DiskError(
-                        f"Record {len(records) + 1} of the log {path} (at byte {size}) is corrupt and is "
-                        "not the last record. Synced data was damaged, so the node won't start with this "
-                        "log."
-                    )
-                return Recovered(records, text.decode(errors="replace"), size)
-            records.append(json.loads(text))
+                    raise _corruption(path, len(records) + 1, size, "is corrupt and is not the last record")
+                if is_heading:
+                    raise _corruption(path, 1, size, "is corrupt and is part of a snapshot")
+                torn = text.decode(errors="replace")
+                break
+            if is_heading:
+                replaced = int(text.removeprefix(REPLACED))
+            else:
+                records.append(json.loads(text))
             size += len(line)
-    return Recovered(records, None, size)
+    if len(records) < replaced:
+        raise _corruption(path, len(records) + 1, size, "is corrupt or missing, and is part of a snapshot")
+    return Recovered(records, torn, size)
+
+
+def _corruption(path: Path, record: int, offset: int, flaw: str) -> DiskError:
+    return DiskError(
+        f"Record {record} of the log {path} (at byte {offset}) {flaw}. Synced data was damaged, so the node "
+        "won't start with this log."
+    )
 
 
 def _write_all(descriptor: int, data: bytes) -> None:

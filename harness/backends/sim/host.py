@@ -6,8 +6,8 @@ killed process loses nothing, since the page cache outlives it. `Replace` is ato
 at all.
 
 A disk that loses syncs reports records as durable but keeps them pending. Bit rot makes one synced record
-unreadable. If that is the last record, it looks torn and is dropped. Otherwise the node can't start, just as
-recovery fails in the process runtime (`systems/runtime/log.py`).
+unreadable. If that is the last record, and was not part of a `Replace`, it looks torn and is dropped.
+Otherwise the node can't start, just as recovery fails in the process runtime (`systems/runtime/log.py`).
 
 This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
 """
@@ -91,11 +91,13 @@ class Cut(NamedTuple):
 class SimulatedDisk:
     """The records of one node. `torn` is the text of a last record that was partly written."""
 
-    __slots__ = ("delay", "is_original", "lose_syncs", "pending", "records", "torn")
+    __slots__ = ("delay", "is_original", "lose_syncs", "pending", "records", "replaced", "torn")
 
     def __init__(self) -> None:
         self.records: list[Any] = []
         self.pending: list[Persist | Replace] = []
+        self.replaced = 0
+        """How many of the first records were written as a whole, by a `Replace`."""
         self.torn: str | None = None
         self.lose_syncs = False
         self.delay = 0
@@ -145,9 +147,10 @@ class SimulatedDisk:
         """Corrupt one record, or lose all of them; return how many are gone."""
         if not self.records:
             return 0
-        if how == "wipe":
+        if how in ("wipe", "replace"):
             gone = len(self.records)
             self.records = []
+            self.replaced = 0
             self.torn = None
             self.is_original = False
             return gone
@@ -157,7 +160,7 @@ class SimulatedDisk:
     def recover(self) -> tuple[tuple[Any, ...], str | None] | None:
         """Return the surviving records and the torn text, which is then gone; None if recovery refuses."""
         torn, self.torn = self.torn, None
-        if self.records and self.records[-1] is ROTTEN:
+        if len(self.records) > self.replaced and self.records[-1] is ROTTEN:
             self.records.pop()
             torn = torn or "\ufffd"
         if ROTTEN in self.records:
@@ -169,6 +172,7 @@ class SimulatedDisk:
             self.records.append(write.record)
         else:
             self.records = list(write.records)
+            self.replaced = len(self.records)
 
 
 class Host:

@@ -182,8 +182,9 @@ class BitRot(_SpoiledDisk):
     On a server, each such fault hits another kind of file in its data folder, unless you choose the files
     with the glob pattern `file`. The node may refuse to start afterwards, but it must not serve wrong data.
 
-    For maintainers: in a Python node's log, a corrupt last record looks like one that was torn. With any
-    other one the node has to refuse to start, and then the fault is not seen to have ended.
+    For maintainers: in a Python node's log, a corrupt last record looks like one that was torn, unless it is
+    part of a snapshot. With any other one the node has to refuse to start, and then the fault is not seen to
+    have ended.
     """
 
     name = "bit-rot"
