@@ -170,7 +170,7 @@ class NodeDevices:
         paths = [path for path in sorted(folder.rglob("*")) if path.is_file() and path.name != PENDING]
         paths = [path for path in paths if fnmatchcase(str(path.relative_to(folder)), pattern or "*")]
         lines = sum(path.read_bytes().count(b"\n") for path in paths)
-        if how == "wipe":
+        if how in ("wipe", "replace"):
             for path in (*paths, folder / PENDING):
                 path.unlink(missing_ok=True)
             if lines:

@@ -47,7 +47,8 @@ class Injection:
     `nodes` are the nodes that the fault hits. `took_effect` and `has_ended` say how to see that the actions
     worked. splitbrain knows that a node which is killed or paused can't answer. If your fault keeps further
     nodes from answering, list them in `lost`, so that their silence is expected. The actions on one node are
-    performed in order. With `in_order`, each action waits for the one before it, whatever its node.
+    performed in order. With `in_order`, each action waits for the one before it, whatever its node. With
+    `stops_at_error` too, the actions that begin the fault are left out after one that has failed.
 
     For maintainers: a kill, power cut or pause holds its node until a later `Restart` or `Resume` releases
     it. An `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up;
@@ -61,6 +62,7 @@ class Injection:
     has_ended: Evidence = field(default_factory=lambda: Evidence(actions_succeeded("end")))
     lost: tuple[str, ...] = ()
     in_order: bool = False
+    stops_at_error: bool = False
 
 
 class Room(NamedTuple):

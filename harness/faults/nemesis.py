@@ -498,7 +498,10 @@ class Nemesis:
         occurrence.observations.append(seen)
         occurrence.error = occurrence.error or seen.error
         occurrence.pending -= 1
-        if later:
+        assert occurrence.injection is not None
+        if seen.error and seen.stage == "begin" and occurrence.injection.stops_at_error:
+            self._next(occurrence, seen.stage, now)
+        elif later:
             self._act(occurrence, seen.stage, later, now)
         elif occurrence.pending == 0:
             self._next(occurrence, seen.stage, now)

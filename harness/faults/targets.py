@@ -6,6 +6,7 @@
 "leader", "leader of shard2"                    the leader (`System.leaders`), by the nodes' notes
 "triggered"                                     the node at which the trigger fired
 "others"                                        all nodes but that one, or all but the leader
+"cut-off"                                       a node that a partition has cut off
 "worker/redis"                                  the links between two roles, for a `LinkFault`
 ["n1", "n3"]                                    these members
 """
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from .plan import PlannedFault, Trigger
 
 QUANTITIES = ("one", "minority", "majority", "all")
+CUT_OFF = "cut-off"
 TRIGGERED, OTHERS = "triggered", "others"
 
 
@@ -129,7 +131,7 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
     if isinstance(target, tuple):
         _check_listed(entry, target, cluster.nodes)
         return
-    if target is None:
+    if target is None or _means_cut_off(target, cluster):
         return
     if target == TRIGGERED:
         if entry.when is None:
@@ -147,7 +149,7 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
     if aim is None:
         sets = [name for name in cluster.sets if len(cluster.sets) > 1]
         parts = ", ".join(f"`of {each}`" for each in sets)
-        words = ", ".join((*cluster.leaders, *QUANTITIES, OTHERS, TRIGGERED))
+        words = ", ".join((*cluster.leaders, *QUANTITIES, OTHERS, TRIGGERED, CUT_OFF))
         raise UsageError(
             f"{entry.id}: there is no target {target!r}. It can be a list of nodes "
             f"({', '.join(cluster.nodes)}) or one of the words {words}."
@@ -155,6 +157,11 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
         )
     if aim.quantity == "minority" and minority(len(aim.names)) == 0:
         raise UsageError(f"{entry.id}: {len(aim.names)} nodes have no minority; use at least 3.")
+
+
+def _means_cut_off(target: str, cluster: Cluster) -> bool:
+    """Return whether a target is that word, and not a role or a node of this name."""
+    return target == CUT_OFF and read_aim(target, cluster) is None
 
 
 def _check_listed(entry: PlannedFault, target: tuple[str, ...], nodes: Sequence[str]) -> None:
@@ -206,11 +213,23 @@ def resolve(entry: PlannedFault, view: ClusterView, random: Random, *, default: 
         return choose(view, random, default)
     if target == TRIGGERED and view.triggered is not None:
         return (view.triggered,)
+    if _means_cut_off(target, view.cluster):
+        return (_cut_off_node(view),)
     if target == OTHERS:
         alone = view.triggered or leader(view, random)
         return tuple(node for node in view.nodes if node != alone)
     aim = read_aim(target, view.cluster)
     assert aim is not None, target
+    return _resolve_aim(aim, view, random)
+
+
+def _cut_off_node(view: ClusterView) -> str:
+    if not view.cut_off:
+        raise UnresolvedTargetError("no node is cut off")
+    return min(view.cut_off)
+
+
+def _resolve_aim(aim: Aim, view: ClusterView, random: Random) -> tuple[str, ...]:
     if aim.kind is not None:
         return (leader(view, random, aim.kind, aim.names),)
     size = len(aim.names)

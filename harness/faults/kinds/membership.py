@@ -5,15 +5,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
+from ...backends.base import Kill, Restart, SpoilDisk
 from ...errors import UsageError
 from ..actions import Ask
 from ..base import Draw, Fault, Injection, Room
 from ..evidence import Evidence, answered
 from ..targets import Cluster, ClusterView, resolve
+from .disk import WipedDisk
 
 if TYPE_CHECKING:
     from random import Random
 
+    from ...backends.base import Action
     from ..plan import PlannedFault
 
 GROUP_TARGETS = ("all", "majority", "minority", "others")
@@ -28,6 +31,10 @@ class Membership(Fault):
     to add it are repeated until they are answered, so they must do no harm if they arrive twice. A server's
     adapter needs the methods `remove_node` and `add_node`.
 
+    With `empty_disk`, the machine of a node in Python is replaced: once the removal is confirmed, the node is
+    killed, and started with an empty disk. That is within the fault model of a system with `membership`. The
+    disk is kept if another change may be adding the same node.
+
     Among nodes in Python, the leader is asked first. If `add_through` is "cut-off", the addition goes first
     to a node that a partition has cut off, which may be a deposed leader. If the nodes note
     `members-committed` with an `index` and the `members`, their answers are checked against those notes, so a
@@ -40,6 +47,11 @@ class Membership(Fault):
     minimum_nodes = 2
     needs = "membership"
     add_through: Literal["leader", "cut-off"] = "leader"
+    empty_disk: bool = False
+
+    def capabilities(self) -> tuple[str, ...]:
+        """Ask for what `wiped-disk` needs if the disk is to be emptied."""
+        return WipedDisk.asks if self.empty_disk else self.asks
 
     def draw(self, random: Random, room: Room) -> Draw:
         """Draw the leader and a random server in turn."""
@@ -62,13 +74,21 @@ class Membership(Fault):
         def change(kind: str, server: str, first: str | None = None) -> Ask:
             return Ask(view.cluster.leaders[0], {"type": kind, "server": server}, f"{kind}_ok", first)
 
+        removal: list[Action | Ask] = [change("remove_server", node) for node in nodes]
+        may_be_added = self.name in view.under_way and not view.hit.isdisjoint(nodes)
+        replaces_machine = self.empty_disk and not may_be_added
+        if replaces_machine:
+            (node,) = nodes
+            removal += [Kill(node), SpoilDisk(node, "replace"), Restart(node)]
         return Injection(
             nodes=nodes,
             lost=nodes,
-            begin=tuple(change("remove_server", node) for node in nodes),
+            begin=tuple(removal),
             end=tuple(change("add_server", node, cut_off) for node in nodes),
             took_effect=Evidence(answered("begin")),
             has_ended=Evidence(answered("end")),
+            in_order=replaces_machine,
+            stops_at_error=replaces_machine,
         )
 
 
